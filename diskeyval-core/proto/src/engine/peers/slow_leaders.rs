@@ -1,19 +1,26 @@
-//! Leadership leaves a machine that is clearly worse than a majority: narrow, starved or far.
+//! Moves leadership away from a machine that is clearly worse than a majority of the voters: one that has
+//! little bandwidth, is starved of CPU, or is far away.
 //!
-//! 1. Each voter times round trips, and complains to all members while its leader is slow (`round_trips.rs`).
-//! 2. A leader yields when a majority of all voters complain. A higher priority holds, unless the calls of a voter fail.
-//! 3. The leader tries a transfer, and then steps down. If it still seems to lead after that, the other members close their links to
-//!    it: the bytes that are queued there would keep them loyal.
-//! 4. A copy for a new member fills the uplink of any leader, and would begin again under the next. So while the leader reports that a
-//!    copy advances, it yields only to calls that keep failing. A stuck receiver takes no bytes, and excuses nothing.
-//!    Nor does a copy that the writes outrun (`copies.rs`), once round trips take an election timeout.
-//!    A copy delays the reports to its receiver. So a member that receives a snapshot, or does not vote, assumes a copy.
-//! 5. A loaded leader always looks worse than idle followers. So each change makes the voters more patient.
+//! 1. Each voter times round trips to its leader. While they are slow, it sends a *complaint* to all members
+//!    (`round_trips.rs`).
+//! 2. The leader *yields*, that is, gives up its leadership, when a majority of all voters complain. A leader
+//!    with a higher priority than all of them stays, unless a voter reports that calls of its program fail.
+//! 3. To yield, the leader tries a leadership transfer, and then steps down. If it still seems to lead after
+//!    that, the other members close their links to it: the messages queued there would keep them following it.
+//! 4. A snapshot transfer to a new member fills the uplink of any leader, and would start again under the next
+//!    one. So while the leader reports that a snapshot transfer advances, it yields only if calls keep failing.
+//!    - A transfer to a stuck receiver sends no bytes, and is no excuse.
+//!    - Nor is a transfer that the writes outrun (`snapshot_transfers.rs`), once round trips take an election
+//!      timeout.
+//!    - A transfer delays the leader's reports to its receiver. So a member that receives a snapshot, or does
+//!      not vote, assumes that a transfer is in progress.
+//! 5. A loaded leader always looks worse than idle followers. So each time a leader yields, the voters wait
+//!    longer before they demand that of the next one.
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
 
-mod copies;
 mod round_trips;
+mod snapshot_transfers;
 
 use alloc::format;
 use alloc::string::String;
@@ -25,228 +32,320 @@ use crate::engine::peers::peer_facts::LAG_INTERVAL;
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::transport::{Complaint, Service, Urgency};
-use crate::types::{Instant, NodeId, Term, millis};
-use copies::{Advance, Copies};
-use round_trips::{QUIET, RoundTrips};
+use crate::types::{Configuration, Instant, NodeId, Term, millis};
+use round_trips::{QUIET_PERIOD, RoundTrips};
+use snapshot_transfers::{SnapshotTransfers, TransferProgress};
 
-/// A new leader has so many election timeouts to bring its followers up to date.
+/// Election timeouts that a new leader has to bring its followers up to date, before they time it.
 const GRACE_TIMEOUTS: u32 = 10;
 
-/// A complaint counts for so many election timeouts, unless it is repeated.
+/// Election timeouts until a complaint expires, unless the voter repeats it.
 const COMPLAINT_TIMEOUTS: u32 = 4;
 
-/// A report of a copy counts for so many election timeouts, and two intervals between reports.
-const COPY_TIMEOUTS: u32 = 20;
+/// Election timeouts for which a severe complaint is remembered. Round trips under load vary widely.
+const SEVERE_COMPLAINT_TIMEOUTS: u32 = 20;
 
-/// The status names a slow leader for so long afterwards. An alert needs a minute.
-const REPORTED_FOR: Duration = Duration::from_secs(120);
+/// Election timeouts until a snapshot transfer without reports counts as ended. Two intervals between
+/// reports are added.
+const TRANSFER_REPORT_TIMEOUTS: u32 = 20;
 
+/// Election timeouts that a follower gives its leader to yield, before it closes the link.
+const YIELD_TIMEOUTS: u32 = 3;
+
+/// How long the status still names a slow leader after its term. An alert needs a minute to fire.
+const STATUS_RETENTION: Duration = Duration::from_secs(120);
+
+/// What a node knows about the speed of its leader. The leader and the followers both keep this.
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct SlowLeaders {
-    /// The last leader that this node has had, and its term. A follower of a slow leader often loses it for a while within that term.
+    /// The last leader that this node has known, and its term. It stays set while Raft knows no leader, since
+    /// a follower of a slow leader often loses contact for a while within the term.
     leader: Option<(Term, NodeId)>,
+    /// The measurements of this node, which decide whether it complains.
     round_trips: RoundTrips,
-    /// When the next round is due. Only a follower needs a timer for that.
-    round_at: Option<Instant>,
-    /// The last complaint of each voter, this node included, and when it has arrived.
-    complaints: SmallMap<NodeId, (Complaint, Instant)>,
-    copies: Copies,
-    /// Until when the last complaint of a whole election timeout counts. Round trips under load vary widely.
-    grave_until: Instant,
-    /// The leader has to yield, and this is the time of the next step.
-    yields_at: Option<Instant>,
-    /// The last leader of which a majority has complained, a complaint, and its time.
-    reported: Option<(NodeId, Complaint, Instant)>,
+    /// When this node next times its round trips. `None` on the leader, which measures nothing.
+    next_round_at: Option<Instant>,
+    /// The last complaint of each voter about `leader`, this node's included.
+    complaints: SmallMap<NodeId, ReceivedComplaint>,
+    /// The snapshot transfers that this node sends.
+    snapshot_transfers: SnapshotTransfers,
+    /// Until when the last severe complaint counts. Set when a reported round trip reaches the election
+    /// timeout.
+    severe_complaint_until: Instant,
+    /// The earliest time for the next step of replacing the leader. `None` until the first step of the term.
+    next_step_at: Option<Instant>,
+    /// The last leader of which a majority has complained, with the latest complaint, for the status.
+    last_slow_leader: Option<(NodeId, ReceivedComplaint)>,
+}
+
+#[derive(Clone, Copy, Debug, Hash)]
+struct ReceivedComplaint {
+    complaint: Complaint,
+    received_at: Instant,
 }
 
 impl SlowLeaders {
+    /// Returns when [`run_round`](Self::run_round) is due.
     #[inline]
     pub(in crate::engine) fn deadline(&self) -> Option<Instant> {
-        self.round_at
+        self.next_round_at
     }
 
-    /// Begins to judge the leader of a new term. One that is elected again has not yielded, so what is known of it stays.
+    /// Begins to judge the leader of a new term. A re-elected leader has not yielded, so its measurements stay.
     #[cold]
     pub(in crate::engine) fn note_leader(&mut self, node: &mut Parts<'_>) {
         let term = node.raft.term();
-        let Some(leader) = node.raft.leader().filter(|_| self.leader_of(term).is_none()).cloned() else {
+        if self.leader_of(term).is_some() {
             return;
-        };
-        let former = self.leader.replace((term, leader.clone())).map(|(_, former)| former);
-        let (is_new, had_to_yield) = (former.as_ref() != Some(&leader), self.yields_at.take().is_some());
+        }
+        let Some(leader) = node.raft.leader().cloned() else { return };
+        let previous_leader = self.leader.replace((term, leader.clone())).map(|(_, id)| id);
+        let has_changed = previous_leader.as_ref() != Some(&leader);
+        let had_to_yield = self.next_step_at.is_some();
+
+        self.next_step_at = None;
         self.complaints.clear();
-        if is_new {
+        if has_changed {
             self.round_trips.forget_leader();
-            self.round_trips.forget_copies();
-            self.grave_until = Instant::ZERO;
+            self.round_trips.forget_snapshot_transfer();
+            self.severe_complaint_until = Instant::ZERO;
+            if had_to_yield && let Some(previous_leader) = previous_leader {
+                // Otherwise its priority could bring the slow leader back at once.
+                node.raft.pass_over(&previous_leader, node.now + QUIET_PERIOD);
+                self.round_trips.back_off(node.now);
+            }
         }
-        if let Some(former) = former.filter(|_| is_new && had_to_yield) {
-            node.raft.pass_over(&former, node.now + QUIET);
-            self.round_trips.back_off(node.now);
-        }
-        let pause = node.settings.election_timeout * if is_new { GRACE_TIMEOUTS } else { 1 };
-        self.round_at = (leader != node.own.id).then_some(node.now + pause);
+
+        let timeout = node.settings.election_timeout;
+        let delay = if has_changed { timeout * GRACE_TIMEOUTS } else { timeout };
+        self.next_round_at = if leader == node.own.id { None } else { Some(node.now + delay) };
     }
 
+    /// Returns the leader of `term`, if it is the last leader that this node has known.
     fn leader_of(&self, term: Term) -> Option<NodeId> {
-        self.leader.clone().filter(|(its_term, _)| *its_term == term).map(|(_, leader)| leader)
+        let (known_term, leader) = self.leader.as_ref()?;
+        (*known_term == term).then(|| leader.clone())
     }
 
+    /// Forgets the round trips to a peer whose link has closed or was replaced.
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
         self.round_trips.link_down(peer);
     }
 
+    /// Ends the round trip to a peer that has answered an echo request.
     pub(in crate::engine) fn note_echo(&mut self, from: &NodeId, now: Instant) {
         self.round_trips.end(from, now);
     }
 
-    /// Returns `true` if this node leads, and a copy that excuses it has advanced since the last call. `fed` counts the chunks for
-    /// observers.
-    pub(in crate::engine) fn check_copies(&mut self, node: &mut Parts<'_>, fed: u64) -> bool {
-        let is_grave = node.now < self.grave_until;
-        let advance = self.copies.check(node.raft, fed);
-        let excuses = match advance {
-            Advance::None => false,
-            Advance::Outrun => !is_grave,
-            Advance::Gaining => true,
+    /// Returns `true` if this node leads, and a snapshot transfer that excuses its slowness has advanced since
+    /// the last call. `observer_chunks` is the total number of snapshot chunks sent to observers.
+    pub(in crate::engine) fn check_copies(&mut self, node: &mut Parts<'_>, observer_chunks: u64) -> bool {
+        let progress = self.snapshot_transfers.sample(node.raft, observer_chunks);
+        let has_severe_complaint = node.now < self.severe_complaint_until;
+        let is_excused = match progress {
+            TransferProgress::None => false,
+            TransferProgress::Outrun => !has_severe_complaint,
+            TransferProgress::Gaining => true,
         };
-        mutate!(excuses, OutrunCopyExcuses => advance != Advance::None);
-        mutate!(excuses, StuckCopyExcuses => excuses || (advance == Advance::None && node.raft.configuration().has_learners()));
-        let is_copying = excuses && node.raft.is_leader();
-        if is_copying {
-            self.note_copy(node);
+        mutate!(is_excused, OutrunCopyExcuses => progress != TransferProgress::None);
+        mutate!(is_excused, StuckCopyExcuses => match progress {
+            TransferProgress::None => node.raft.configuration().has_learners(),
+            _ => is_excused,
+        });
+        if !is_excused || !node.raft.is_leader() {
+            return false;
         }
-        is_copying
+        self.note_copy(node);
+        true
     }
 
-    /// Notes that a copy of the leader has advanced.
+    /// Records that a snapshot transfer of the leader has advanced, so that delays are expected for a while.
     pub(in crate::engine) fn note_copy(&mut self, node: &mut Parts<'_>) {
         node.raft.expect_copy();
         if is(Mutant::CopyDeposesLeader) {
             return;
         }
-        let lasts = node.settings.election_timeout * COPY_TIMEOUTS + LAG_INTERVAL * 2;
-        self.round_trips.note_copy(node.now, lasts);
+        let valid_for = node.settings.election_timeout * TRANSFER_REPORT_TIMEOUTS + LAG_INTERVAL * 2;
+        self.round_trips.record_snapshot_transfer(node.now, valid_for);
     }
 
-    /// Judges the round trips since the last round, and begins the next ones.
+    /// Runs one round of measuring on a follower: judges the last round trips, begins the next ones, and
+    /// complains if the leader is slow.
     #[cold]
     pub(in crate::engine) fn run_round(&mut self, node: &mut Parts<'_>) {
-        if node.snapshots.received_bytes().is_some() {
+        let is_receiving_snapshot = node.snapshots.received_bytes().is_some();
+        if is_receiving_snapshot {
             self.note_copy(node);
         }
-        let (now, timeout, own) = (node.now, node.settings.election_timeout, &node.own.id);
+        let now = node.now;
+        let timeout = node.settings.election_timeout;
+        let own_id = &node.own.id;
+        let Some(leader) = self.leader_of(node.raft.term()) else {
+            self.next_round_at = None;
+            return;
+        };
+
+        // The voters that complain have to be able to take over.
         let voters = node.raft.configuration();
-        // A majority of complaints has to be able to take over.
-        let could_lead = voters.counts(own, node.own.incarnation) && !node.raft.is_disk_full(own);
-        let Some(leader) = &self.leader_of(node.raft.term()) else { return self.round_at = None };
-        if !could_lead || !voters.is_majority(0, |id| id != leader) {
+        let could_lead = voters.counts(own_id, node.own.incarnation) && !node.raft.is_disk_full(own_id);
+        let has_majority_without_leader = voters.is_majority(0, |id| *id != leader);
+        if !could_lead || !has_majority_without_leader {
             self.round_trips.forget_leader();
-            return self.round_at = Some(now + timeout * GRACE_TIMEOUTS);
+            self.next_round_at = Some(now + timeout * GRACE_TIMEOUTS);
+            return;
         }
-        let counted = &node.requests.metrics;
-        self.round_trips.note_failed_calls(
-            node.requests.overloads + counted.proposal_timeouts + counted.read_barriers_failed,
-            now,
-            timeout,
-        );
-        let found = self.round_trips.judge(own, leader, voters, now, timeout);
-        let asks_all = self.round_trips.is_suspicious();
-        for peer in voters.names().filter(|id| *id == leader || asks_all && *id != own) {
-            if !self.round_trips.is_open(peer) && node.transport.send_service(peer, Service::EchoRequest, &[])
-            {
-                self.round_trips.begin(peer, now);
-            }
-        }
-        self.round_at = Some(now + self.round_trips.pause(now, timeout));
-        if let Some((round_trip_ms, urgency)) = found {
+
+        let metrics = &node.requests.metrics;
+        let failed_calls = node.requests.overloads + metrics.proposal_timeouts + metrics.read_barriers_failed;
+        self.round_trips.record_failed_calls(failed_calls, now, timeout);
+        let verdict = self.round_trips.judge(own_id, &leader, voters, now, timeout);
+
+        self.send_echo_requests(node, &leader);
+        self.next_round_at = Some(now + self.round_trips.time_to_next_round(now, timeout));
+
+        if let Some((round_trip_ms, urgency)) = verdict {
             let complaint = Complaint { term: node.raft.term(), round_trip_ms, urgency };
             node.transport.send_to_all(|| Service::Complaint(complaint));
-            self.note_complaint(node, &own.clone(), complaint);
+            self.note_complaint(node, own_id, complaint);
         }
     }
 
-    /// Counts a complaint. Voters repeat theirs in each round, so the steps of yielding need no timer.
+    /// Begins a round trip to the leader. If the leader may be slow, also times the other voters, to compare.
+    fn send_echo_requests(&mut self, node: &mut Parts<'_>, leader: &NodeId) {
+        let times_all_voters = self.round_trips.suspects_leader();
+        for voter in node.raft.configuration().names() {
+            let is_timed = voter == leader || (times_all_voters && *voter != node.own.id);
+            if !is_timed || self.round_trips.awaits_echo(voter) {
+                continue;
+            }
+            let was_sent = node.transport.send_service(voter, Service::EchoRequest, &[]);
+            if was_sent {
+                self.round_trips.begin(voter, node.now);
+            }
+        }
+    }
+
+    /// Records the complaint of a voter, and takes the next step of replacing the leader if it has to yield.
+    /// Voters repeat their complaints in each round, so these steps need no timer.
     pub(in crate::engine) fn note_complaint(
         &mut self,
         node: &mut Parts<'_>,
         from: &NodeId,
         complaint: Complaint,
     ) {
-        let (now, timeout, voters) = (node.now, node.settings.election_timeout, node.raft.configuration());
-        let is_current = complaint.term == node.raft.term();
-        let Some(leader) = self.leader_of(complaint.term).filter(|_| is_current && voters.has_name(from))
-        else {
-            return;
-        };
-        self.complaints.retain(|_, (_, at)| now.since(*at) < timeout * COMPLAINT_TIMEOUTS);
-        self.complaints.insert(from.clone(), (complaint, now));
-        if complaint.round_trip_ms >= millis(timeout) {
-            self.grave_until = now + timeout * COPY_TIMEOUTS;
-        }
-        let is_majority = |least| {
-            let complains =
-                |id: &NodeId| self.complaints.get(id).is_some_and(|(one, _)| one.urgency >= least);
-            let is_majority = voters.is_majority(0, complains);
-            mutate!(is_majority, MinorityDeposesLeader => voters.is_majority(1, complains));
-            is_majority
-        };
-        let is_urgent = self.complaints.iter().any(|(_, (one, _))| one.urgency == Urgency::CallsFail);
-        mutate!(is_urgent, PreferredLeaderYields => true);
-        let outranks = |id: &NodeId| node.raft.priority_of(id) >= node.raft.priority_of(&leader);
-        let holds = self.round_trips.is_copying(now) || !self.complaints.keys().any(outranks);
-        if !is_majority(Urgency::Patient) || holds && !is_urgent {
+        let voters = node.raft.configuration();
+        if complaint.term != node.raft.term() || !voters.has_name(from) {
             return;
         }
-        self.reported = Some((leader.clone(), complaint, now));
-        let may_miss_reports = !node.raft.is_leader() && !voters.counts(&node.own.id, node.own.incarnation);
-        mutate!(may_miss_reports, LearnerBreaksOffItsCopy => false);
-        if is_majority(Urgency::Due) && (is_urgent || !may_miss_reports) {
-            self.take_step(node, &leader, complaint);
+        let Some(leader) = self.leader_of(complaint.term) else { return };
+        let received = ReceivedComplaint { complaint, received_at: node.now };
+        self.store_complaint(from, received, node.settings.election_timeout);
+
+        // `Patient` is the lowest urgency, so every complaint counts here.
+        if !self.majority_complains(voters, Urgency::Patient) {
+            return;
+        }
+        let calls_fail = self.complaints.values().any(|last| last.complaint.urgency == Urgency::CallsFail);
+        mutate!(calls_fail, PreferredLeaderYields => true);
+        let leader_priority = node.raft.priority_of(&leader);
+        let is_preferred = self.complaints.keys().all(|id| node.raft.priority_of(id) < leader_priority);
+        let is_excused = is_preferred || self.round_trips.has_snapshot_transfer(node.now);
+        if is_excused && !calls_fail {
+            return;
+        }
+        self.last_slow_leader = Some((leader.clone(), received));
+
+        // A member that does not vote may be the receiver of a snapshot transfer, which delays the reports.
+        let assumes_transfer = !node.raft.is_leader() && !voters.counts(&node.own.id, node.own.incarnation);
+        mutate!(assumes_transfer, LearnerBreaksOffItsCopy => false);
+        if assumes_transfer && !calls_fail {
+            return;
+        }
+        if self.majority_complains(voters, Urgency::Due) {
+            self.replace_leader(node, &leader, complaint);
         }
     }
 
-    fn take_step(&mut self, node: &mut Parts<'_>, leader: &NodeId, complaint: Complaint) {
+    /// Stores the latest complaint of a voter, and drops the expired ones.
+    fn store_complaint(&mut self, from: &NodeId, received: ReceivedComplaint, election_timeout: Duration) {
+        let now = received.received_at;
+        self.complaints.retain(|_, last| now.since(last.received_at) < election_timeout * COMPLAINT_TIMEOUTS);
+        self.complaints.insert(from.clone(), received);
+        if received.complaint.round_trip_ms >= millis(election_timeout) {
+            self.severe_complaint_until = now + election_timeout * SEVERE_COMPLAINT_TIMEOUTS;
+        }
+    }
+
+    /// Returns `true` if a majority of the voters complain with at least `min_urgency`.
+    fn majority_complains(&self, voters: Configuration<'_>, min_urgency: Urgency) -> bool {
+        let complains =
+            |id: &NodeId| self.complaints.get(id).is_some_and(|last| last.complaint.urgency >= min_urgency);
+        let is_majority = voters.is_majority(0, complains);
+        mutate!(is_majority, MinorityDeposesLeader => voters.is_majority(1, complains));
+        is_majority
+    }
+
+    /// Takes the next step of replacing a slow leader, unless the previous step still has time to work.
+    fn replace_leader(&mut self, node: &mut Parts<'_>, leader: &NodeId, complaint: Complaint) {
         if is(Mutant::SlowLeaderStays) {
             return;
         }
-        let timeouts = match (node.raft.is_leader(), self.yields_at) {
-            (_, Some(at)) if node.now < at => return,
-            (true, None) => {
-                node.decide(format!("gives up its leadership: {}", in_words(complaint)));
-                node.raft.yield_to(&self.complaints.keys().collect::<Vec<_>>());
-                1
-            }
-            (true, Some(_)) => return node.raft.step_aside(),
-            (false, None) => 3,
-            (false, Some(_)) => {
-                node.transport.reconnect(leader);
-                node.raft.hurry_election();
-                GRACE_TIMEOUTS
-            }
-        };
-        self.yields_at = Some(node.now + node.settings.election_timeout * timeouts);
+        if self.next_step_at.is_some_and(|at| node.now < at) {
+            return;
+        }
+        if node.raft.is_leader() {
+            self.yield_leadership(node, complaint);
+        } else {
+            self.abandon_leader(node, leader);
+        }
     }
 
-    /// Returns a member that is too slow to lead, or has lately been, and a description.
+    /// Takes a step on the leader: first a leadership transfer to a voter that complains, then stepping down.
+    fn yield_leadership(&mut self, node: &mut Parts<'_>, complaint: Complaint) {
+        let is_first_step = self.next_step_at.is_none();
+        if is_first_step {
+            node.decide(format!("gives up its leadership: {}", describe(complaint)));
+            let complaining_voters: Vec<&NodeId> = self.complaints.keys().collect();
+            node.raft.yield_to(&complaining_voters);
+            self.next_step_at = Some(node.now + node.settings.election_timeout);
+        } else {
+            node.raft.step_aside();
+        }
+    }
+
+    /// Takes a step on a follower: first waiting for the leader to yield, then closing the link to it.
+    fn abandon_leader(&mut self, node: &mut Parts<'_>, leader: &NodeId) {
+        let timeout = node.settings.election_timeout;
+        let is_first_step = self.next_step_at.is_none();
+        if is_first_step {
+            self.next_step_at = Some(node.now + timeout * YIELD_TIMEOUTS);
+        } else {
+            node.transport.reconnect(leader);
+            node.raft.hurry_election();
+            self.next_step_at = Some(node.now + timeout * GRACE_TIMEOUTS);
+        }
+    }
+
+    /// Returns the member that is too slow to lead, or recently was, and a description for the status.
     pub(in crate::engine) fn trouble(&self, node: Facts<'_>) -> Option<(NodeId, String)> {
-        let (slow, complaint, at) = self.reported.as_ref()?;
-        let (age, term) = (node.now.since(*at), node.raft.term());
-        let (what, lasts) = match complaint.term == term {
-            true => ("is a slow leader", node.settings.election_timeout * COMPLAINT_TIMEOUTS),
-            false => ("was too slow to stay leader", REPORTED_FOR),
+        let (slow, ReceivedComplaint { complaint, received_at }) = self.last_slow_leader.as_ref()?;
+        let (what, max_age) = if complaint.term == node.raft.term() {
+            ("is a slow leader", node.settings.election_timeout * COMPLAINT_TIMEOUTS)
+        } else {
+            ("was too slow to stay leader", STATUS_RETENTION)
         };
-        (age < lasts && node.raft.configuration().has_name(slow)).then(|| {
-            let why = in_words(*complaint);
-            (
-                slow.clone(),
-                format!("{slow} {what}: {why}; check the network, the CPU limit and the load of its machine"),
-            )
-        })
+        if node.now.since(*received_at) >= max_age || !node.raft.configuration().has_name(slow) {
+            return None;
+        }
+        let why = describe(*complaint);
+        let description =
+            format!("{slow} {what}: {why}; check the network, the CPU limit and the load of its machine");
+        Some((slow.clone(), description))
     }
 }
 
-fn in_words(complaint: Complaint) -> String {
+/// Returns the reason for a complaint, in words for an operator.
+fn describe(complaint: Complaint) -> String {
     format!(
         "a round trip to it took {} ms, over four times as long as among the other voters",
         complaint.round_trip_ms

@@ -1,10 +1,12 @@
 //! Decides from round trips whether a voter complains of its leader.
 //!
-//! A round trip is *slow* if it takes [`LEAST`], and [`FACTOR`] times as long as those to a majority without the leader. A voter
-//! complains when slow rounds have outweighed the others by a window of time. An echo waits for the bytes before it and for a turn of
-//! the peer, but for no disk.
+//! In each *round*, the voter times an echo request. The echo waits for the bytes queued before it and for a
+//! turn of the peer, but for no disk. A round is *slow* if the round trip to the leader takes at least
+//! [`MIN_SLOW_ROUND_TRIP`], and over [`SLOW_FACTOR`] times as long as the round trips to a majority without the
+//! leader. The voter complains once the time in slow rounds exceeds the time in other rounds by a *window*.
 //!
-//! A copy makes round trips long, and a few calls fail, under any leader. Beside a copy, only calls that keep failing are urgent.
+//! A snapshot transfer makes round trips long, and a few calls fail, under any leader. So during a transfer,
+//! only calls that keep failing make a complaint urgent.
 
 use core::time::Duration;
 
@@ -15,56 +17,71 @@ use crate::small::SmallMap;
 use crate::transport::Urgency;
 use crate::types::{Configuration, Instant, NodeId, millis};
 
-const LEAST: Duration = Duration::from_millis(20);
-const FACTOR: u32 = 4;
+/// A shorter round trip is never slow.
+const MIN_SLOW_ROUND_TRIP: Duration = Duration::from_millis(20);
 
-/// The first window, in election timeouts. Each change of leader multiplies it by [`BACK_OFF`].
+/// The factor by which a slow round trip exceeds the round trips to a majority of the voters.
+const SLOW_FACTOR: u32 = 4;
+
+/// The base window, in election timeouts.
 const WINDOW_TIMEOUTS: u32 = 20;
-const BACK_OFF: u32 = 4;
-const MOST_BACK_OFFS: u32 = 6;
 
-/// After so long without a complaint, the first window applies again.
-pub(super) const QUIET: Duration = Duration::from_secs(3600);
+/// Each leader that yields multiplies the window by this factor, at most [`MAX_BACK_OFFS`] times.
+const BACK_OFF_FACTOR: u32 = 4;
+const MAX_BACK_OFFS: u32 = 6;
+
+/// The time without a complaint after which the base window applies again.
+pub(super) const QUIET_PERIOD: Duration = Duration::from_secs(3600);
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct RoundTrips {
-    peers: SmallMap<NodeId, Peer>,
+    peers: SmallMap<NodeId, PeerTiming>,
+    /// When the last round ended.
     judged_at: Instant,
-    /// The last round trip to the leader.
-    last: Duration,
-    /// By how much the slow rounds outweigh the others.
+    /// The round trip to the leader in the last round.
+    leader_round_trip: Duration,
+    /// The time in slow rounds, less the time in other rounds.
     slow_for: Duration,
-    /// The same for those that also take an election timeout. A round in which a call has failed weighs much more.
+    /// The evidence that calls fail: a sum like `slow_for`, of the slow rounds that take an election timeout.
+    /// A failed call adds much more. During a snapshot transfer, only slow rounds after a failed call count.
     failing_for: Duration,
+    /// The total number of failed calls at this node, as of the last round.
     failed_calls: u64,
-    /// Until when the last failed call counts.
-    fails_until: Instant,
-    /// Until when the leader counts as copying.
-    copies_until: Instant,
+    /// Until when the last failed call counts as recent.
+    recent_failure_until: Instant,
+    /// Until when the leader is assumed to send a snapshot. Each report of a transfer extends this.
+    snapshot_transfer_until: Instant,
+    /// How many times the window has been multiplied by [`BACK_OFF_FACTOR`].
     back_offs: u32,
+    /// When this voter last complained, or saw a leader yield.
     complained_at: Instant,
 }
 
 #[derive(Clone, Copy, Debug, Default, Hash)]
-struct Peer {
-    open_since: Option<Instant>,
-    took: Duration,
+struct PeerTiming {
+    /// When the unanswered echo request was sent, if there is one.
+    requested_at: Option<Instant>,
+    /// The last completed round trip.
+    last_round_trip: Duration,
 }
 
 impl RoundTrips {
-    pub(super) fn is_open(&self, peer: &NodeId) -> bool {
-        self.peers.get(peer).is_some_and(|peer| peer.open_since.is_some())
+    /// Returns `true` if a peer has yet to answer an echo request.
+    pub(super) fn awaits_echo(&self, peer: &NodeId) -> bool {
+        self.peers.get(peer).is_some_and(|timing| timing.requested_at.is_some())
     }
 
+    /// Records that an echo request was sent.
     pub(super) fn begin(&mut self, peer: &NodeId, now: Instant) {
-        self.peers.entry(peer.clone()).or_default().open_since = Some(now);
+        self.peers.entry(peer.clone()).or_default().requested_at = Some(now);
     }
 
+    /// Records that an echo has arrived.
     pub(super) fn end(&mut self, peer: &NodeId, now: Instant) {
-        if let Some(peer) = self.peers.get_mut(peer)
-            && let Some(since) = peer.open_since.take()
+        if let Some(timing) = self.peers.get_mut(peer)
+            && let Some(requested_at) = timing.requested_at.take()
         {
-            peer.took = now.since(since);
+            timing.last_round_trip = now.since(requested_at);
         }
     }
 
@@ -72,118 +89,140 @@ impl RoundTrips {
         self.peers.remove(peer);
     }
 
+    /// Discards the evidence against the leader.
     pub(super) fn forget_leader(&mut self) {
-        (self.last, self.slow_for, self.failing_for) = Default::default();
+        self.leader_round_trip = Duration::ZERO;
+        self.slow_for = Duration::ZERO;
+        self.failing_for = Duration::ZERO;
     }
 
-    pub(super) fn forget_copies(&mut self) {
-        self.copies_until = Instant::ZERO;
+    pub(super) fn forget_snapshot_transfer(&mut self) {
+        self.snapshot_transfer_until = Instant::ZERO;
     }
 
-    /// A copy begins some seconds before its first report, so the calls that have failed until then do not count.
-    pub(super) fn note_copy(&mut self, now: Instant, lasts: Duration) {
-        let is_first_report = !self.is_copying(now);
+    /// Records a report that the leader sends a snapshot. A transfer begins some seconds before its first
+    /// report, so the calls that have failed until then do not count.
+    pub(super) fn record_snapshot_transfer(&mut self, now: Instant, valid_for: Duration) {
+        let is_first_report = !self.has_snapshot_transfer(now);
         mutate!(is_first_report, DelaysOfACopyAreUrgent => false);
         if is_first_report {
             self.failing_for = Duration::ZERO;
         }
-        self.copies_until = now + lasts;
+        self.snapshot_transfer_until = now + valid_for;
     }
 
-    pub(super) fn is_copying(&self, now: Instant) -> bool {
-        now < self.copies_until
+    /// Returns `true` if the last report of a snapshot transfer is still valid.
+    pub(super) fn has_snapshot_transfer(&self, now: Instant) -> bool {
+        now < self.snapshot_transfer_until
     }
 
-    /// Returns `true` if only calls that keep failing are urgent.
+    /// Returns `true` if long round trips are expected, so that only calls that keep failing are urgent.
     fn expects_delays(&self, now: Instant) -> bool {
-        let expects_delays = self.is_copying(now);
+        let expects_delays = self.has_snapshot_transfer(now);
         mutate!(expects_delays, DelaysOfACopyAreUrgent => false);
         expects_delays
     }
 
-    /// Notes that a leader has yielded.
+    /// Lengthens the window, because a leader has yielded.
     pub(super) fn back_off(&mut self, now: Instant) {
         self.forget_leader();
-        self.note_complaint(now);
+        self.record_complaint(now);
         if is(Mutant::ComplaintsNeverBackOff) {
             return;
         }
-        self.back_offs = MOST_BACK_OFFS.min(self.back_offs + 1);
+        self.back_offs = MAX_BACK_OFFS.min(self.back_offs + 1);
     }
 
-    fn note_complaint(&mut self, now: Instant) {
-        if now.since(core::mem::replace(&mut self.complained_at, now)) >= QUIET {
+    /// Records the time of a complaint. The first one after a quiet period restores the base window.
+    fn record_complaint(&mut self, now: Instant) {
+        if now.since(self.complained_at) >= QUIET_PERIOD {
             self.back_offs = 0;
         }
+        self.complained_at = now;
     }
 
-    /// Returns the last round trip to a peer. An open one counts with its age.
-    fn to(&self, peer: &NodeId, now: Instant) -> Option<Duration> {
-        self.peers.get(peer).map(|peer| peer.took.max(now.since(peer.open_since.unwrap_or(now))))
+    /// Returns the last round trip to a peer, or the age of an unanswered request if that is longer.
+    fn round_trip_to(&self, peer: &NodeId, now: Instant) -> Option<Duration> {
+        let timing = self.peers.get(peer)?;
+        let unanswered_for = timing.requested_at.map_or(Duration::ZERO, |at| now.since(at));
+        Some(timing.last_round_trip.max(unanswered_for))
     }
 
-    /// Returns `true` if the other voters have to be timed, too.
-    pub(super) fn is_suspicious(&self) -> bool {
-        self.last >= LEAST || !self.slow_for.is_zero()
+    /// Returns `true` if the leader may be slow, so that the other voters have to be timed, too.
+    pub(super) fn suspects_leader(&self) -> bool {
+        self.leader_round_trip >= MIN_SLOW_ROUND_TRIP || !self.slow_for.is_zero()
     }
 
-    /// Returns the time until the next round. It varies, because a CPU limit stops a process at regular intervals.
-    pub(super) fn pause(&self, now: Instant, timeout: Duration) -> Duration {
-        let least = if self.is_suspicious() { timeout / 2 } else { timeout * 2 };
-        let [share, ..] = xxh3_64(&now.since(Instant::ZERO).as_nanos().to_le_bytes()).to_le_bytes();
-        least + least * share.into() / 256
+    /// Returns the time until the next round. It has jitter, because a CPU limit stops a process at regular
+    /// intervals.
+    pub(super) fn time_to_next_round(&self, now: Instant, election_timeout: Duration) -> Duration {
+        let min = if self.suspects_leader() { election_timeout / 2 } else { election_timeout * 2 };
+        let [jitter, ..] = xxh3_64(&now.since(Instant::ZERO).as_nanos().to_le_bytes()).to_le_bytes();
+        min + min * jitter.into() / 256
     }
 
-    /// Takes the number of calls that have timed out at this node so far, or were refused as overloaded.
-    /// Writes can queue in the log of the leader, where no echo waits.
-    pub(super) fn note_failed_calls(&mut self, count: u64, now: Instant, timeout: Duration) {
-        if core::mem::replace(&mut self.failed_calls, count) < count && !self.slow_for.is_zero() {
-            let first = timeout * WINDOW_TIMEOUTS;
-            self.fails_until = now + first / 3;
-            if !self.expects_delays(now) {
-                self.failing_for = (self.failing_for + first / 3).min(first + first / 4);
-            }
+    /// Records the total number of calls that have timed out at this node, or were refused as overloaded.
+    /// Round trips do not show all of that: writes can queue in the log of the leader, where no echo waits.
+    pub(super) fn record_failed_calls(&mut self, total: u64, now: Instant, election_timeout: Duration) {
+        let has_new_failure = total > self.failed_calls;
+        self.failed_calls = total;
+        if !has_new_failure || self.slow_for.is_zero() {
+            return;
+        }
+        let base_window = election_timeout * WINDOW_TIMEOUTS;
+        self.recent_failure_until = now + base_window / 3;
+        if !self.expects_delays(now) {
+            self.failing_for = (self.failing_for + base_window / 3).min(base_window + base_window / 4);
         }
     }
 
-    /// Ends a round. Returns the milliseconds of a slow round trip and an urgency, if this voter complains.
+    /// Ends a round. If this voter complains, returns the slow round trip in milliseconds, and the urgency.
     pub(super) fn judge(
         &mut self,
-        own: &NodeId,
+        own_id: &NodeId,
         leader: &NodeId,
         voters: Configuration<'_>,
         now: Instant,
-        timeout: Duration,
+        election_timeout: Duration,
     ) -> Option<(u64, Urgency)> {
-        // A pause of this process says nothing about the leader.
-        let weight = now.since(core::mem::replace(&mut self.judged_at, now)).min(timeout);
-        let took = self.to(leader, now)?;
-        let is_near = |id: &NodeId| id == own || self.to(id, now).is_some_and(|near| near * FACTOR < took);
-        let is_slow = took >= LEAST && voters.is_majority(0, is_near);
-        mutate!(is_slow, EqualLeaderYields => took >= LEAST);
-        self.last = took;
-        let first = timeout * WINDOW_TIMEOUTS;
-        let window = first * BACK_OFF.pow(self.back_offs);
-        // A complaint lasts through a few good rounds, until the other voters have come to theirs.
-        let weigh = |sum: Duration, weight: Duration, is_bad| match is_bad {
-            true => (sum + weight).min(window + first / 4),
-            false => sum.saturating_sub(weight),
+        // The length is capped, since a pause of this process says nothing about the leader.
+        let round_length = now.since(self.judged_at).min(election_timeout);
+        self.judged_at = now;
+        let round_trip = self.round_trip_to(leader, now)?;
+        self.leader_round_trip = round_trip;
+
+        let is_much_faster = |id: &NodeId| {
+            id == own_id || self.round_trip_to(id, now).is_some_and(|time| time * SLOW_FACTOR < round_trip)
         };
-        self.slow_for = weigh(self.slow_for, weight, is_slow);
-        self.failing_for = match self.expects_delays(now) {
-            true => weigh(self.failing_for, weight / 2, is_slow && now < self.fails_until),
-            false => weigh(self.failing_for, weight, is_slow && took >= timeout),
+        let is_slow = round_trip >= MIN_SLOW_ROUND_TRIP && voters.is_majority(0, is_much_faster);
+        mutate!(is_slow, EqualLeaderYields => round_trip >= MIN_SLOW_ROUND_TRIP);
+
+        let base_window = election_timeout * WINDOW_TIMEOUTS;
+        let window = base_window * BACK_OFF_FACTOR.pow(self.back_offs);
+        // The margin lets a complaint outlast a few good rounds, until the other voters complain, too.
+        let max_sum = window + base_window / 4;
+        let add_round = |sum: Duration, weight: Duration, is_bad: bool| {
+            if is_bad { (sum + weight).min(max_sum) } else { sum.saturating_sub(weight) }
         };
-        if self.slow_for < first || !is_slow {
+        self.slow_for = add_round(self.slow_for, round_length, is_slow);
+        self.failing_for = if self.expects_delays(now) {
+            add_round(self.failing_for, round_length / 2, is_slow && now < self.recent_failure_until)
+        } else {
+            add_round(self.failing_for, round_length, is_slow && round_trip >= election_timeout)
+        };
+
+        if !is_slow || self.slow_for < base_window {
             return None;
         }
-        self.note_complaint(now);
-        let urgency = match (self.slow_for >= window, self.failing_for >= first) {
-            (false, _) => Urgency::Patient,
-            (true, false) => Urgency::Due,
-            (true, true) => Urgency::CallsFail,
+        self.record_complaint(now);
+        let urgency = if self.slow_for < window {
+            Urgency::Patient
+        } else if self.failing_for < base_window {
+            Urgency::Due
+        } else {
+            Urgency::CallsFail
         };
-        Some((millis(took), urgency))
+        Some((millis(round_trip), urgency))
     }
 }
 
@@ -219,13 +258,13 @@ mod tests {
     }
 
     #[test]
-    fn beside_a_copy_only_calls_that_keep_failing_are_urgent() {
-        // A call fails in every so many rounds.
-        let first_urgent_round = |is_copying, every: u64| {
+    fn during_a_transfer_only_calls_that_keep_failing_are_urgent() {
+        // `every` is the number of rounds from one failed call to the next.
+        let first_urgent_round = |has_transfer, every: u64| {
             let mut trips = RoundTrips::default();
-            trips.note_copy(Instant::ZERO, QUIET * u32::from(is_copying));
+            trips.record_snapshot_transfer(Instant::ZERO, QUIET_PERIOD * u32::from(has_transfer));
             (1..1000).find(|round| {
-                trips.note_failed_calls(round / every, trips.judged_at, TIMEOUT);
+                trips.record_failed_calls(round / every, trips.judged_at, TIMEOUT);
                 run(&mut trips, 1, [900, 1]) == Some(Urgency::CallsFail)
             })
         };
@@ -237,12 +276,12 @@ mod tests {
     }
 
     #[test]
-    fn only_the_first_report_of_a_copy_forgives_failed_calls() {
+    fn only_the_first_report_of_a_transfer_forgives_failed_calls() {
         let mut trips = RoundTrips::default();
         assert_eq!(run(&mut trips, 30, [900, 1]), Some(Urgency::CallsFail));
         let first_urgent_round = (1..1000).find(|round| {
-            trips.note_copy(trips.judged_at, QUIET);
-            trips.note_failed_calls(*round, trips.judged_at, TIMEOUT);
+            trips.record_snapshot_transfer(trips.judged_at, QUIET_PERIOD);
+            trips.record_failed_calls(*round, trips.judged_at, TIMEOUT);
             run(&mut trips, 1, [900, 1]) == Some(Urgency::CallsFail)
         });
         assert_eq!(first_urgent_round, Some(40));
