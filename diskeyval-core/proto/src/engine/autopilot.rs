@@ -33,7 +33,7 @@ pub use ending::HANDOVER_LIMIT;
 use members::{Observations, Outlook};
 
 /// For so many intervals, a replica relies on a member that it has found, or on a founder that has probed it.
-const PATIENCE: u32 = 3;
+const TRUST_INTERVALS: u32 = 3;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Autopilot {
@@ -41,7 +41,7 @@ pub(super) struct Autopilot {
     /// All options of a replica, for its reset.
     pub(super) settings: Option<Box<Settings>>,
     /// How long the replicas must stay the same before one founds a cluster.
-    grace: Duration,
+    founding_grace: Duration,
     /// When the next check is due. `None`: there is nothing to check, without discovery.
     pub(super) check_at: Option<Instant>,
     /// The name is one literal address.
@@ -68,10 +68,10 @@ impl Autopilot {
         Autopilot {
             discovery: settings.discovery.clone(),
             settings: settings.discovery.is_some().then(|| Box::new(settings.clone())),
-            grace: settings.founding_grace * SILENT_GRACE_FACTOR,
+            founding_grace: settings.founding_grace * SILENT_GRACE_FACTOR,
             check_at: settings.discovery.as_ref().map(|_| Instant::ZERO),
             is_one_address: settings.discovery.as_ref().is_some_and(
-                |discovery| matches!(&discovery.names[..], [one] if one.host().parse::<IpAddr>().is_ok()),
+                |discovery| matches!(&discovery.names[..], [name] if name.host().parse::<IpAddr>().is_ok()),
             ),
             observations: Observations::default(),
             introductions: SmallMap::new(),
@@ -92,13 +92,15 @@ fn is_temporary(node: Facts<'_>) -> bool {
 }
 
 /// Returns the profile of a replica that has introduced itself so long ago. One of an earlier release lasts as long as this node.
-fn profile(node: Facts<'_>, said: &Introduction, age: Duration) -> Profile {
-    let placement = said.placement.as_ref();
+fn profile(node: Facts<'_>, introduction: &Introduction, age: Duration) -> Profile {
+    let placement = introduction.placement.as_ref();
     Profile {
-        zone: said.zone.clone().filter(|zone| is_zone(zone)),
-        machine: placement.and_then(|it| it.machine.clone()).filter(|machine| is_machine(machine)),
-        is_temporary: placement.map_or(is_temporary(node), |it| it.is_temporary),
-        uptime: Duration::from_millis(said.uptime).saturating_add(age),
+        zone: introduction.zone.clone().filter(|zone| is_zone(zone)),
+        machine: placement
+            .and_then(|placement| placement.machine.clone())
+            .filter(|machine| is_machine(machine)),
+        is_temporary: placement.map_or(is_temporary(node), |placement| placement.is_temporary),
+        uptime: Duration::from_millis(introduction.uptime).saturating_add(age),
     }
 }
 
@@ -133,7 +135,7 @@ impl Autopilot {
             own: node.transport.own_probe(),
             replicas: node.transport.replicas()?,
             voters: self.discovery.as_ref()?.voters,
-            grace: self.grace,
+            grace: self.founding_grace,
             is_one_address: self.is_one_address,
             now: node.now,
         })
@@ -205,14 +207,15 @@ impl Autopilot {
             return outlook(Pace::Calm, in_doubt);
         }
         let Some(replicas) = node.transport.replicas() else { return outlook(Pace::Calm, Vec::new()) };
-        let mut members =
-            replicas.answered().filter(|(_, one)| one.said.cluster().is_some() && one.id != node.own.id);
+        let mut members = replicas
+            .answered()
+            .filter(|(_, replica)| replica.said.cluster().is_some() && replica.id != node.own.id);
         let (member, answer) = members.next().unzip();
         // Mostly it is admitted or served within moments. Dozens of replicas may have started with it.
-        let has_just_found =
-            answer.is_some_and(|one| node.now.since(one.since) < replicas.interval() * PATIENCE);
+        let has_just_found = answer
+            .is_some_and(|replica| node.now.since(replica.since) < replicas.interval() * TRUST_INTERVALS);
         let has_yielded =
-            replicas.yielded_at.is_some_and(|at| node.now.since(at) < replicas.interval() * PATIENCE);
+            replicas.yielded_at.is_some_and(|at| node.now.since(at) < replicas.interval() * TRUST_INTERVALS);
         let is_outside = node.facts().belonging() < Belonging::Expected
             && (replicas.met.is_some() || node.raft.is_bootstrapped());
         let must_find_cluster =
@@ -261,11 +264,17 @@ impl Autopilot {
 
     /// Exchanges introductions with a newly linked member. Its process may run another release than the last one.
     pub(super) fn introduce_self(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
-        let Some(said) = node.transport.replicas().map(|replicas| replicas.introduction(node.now)) else {
+        let Some(introduction) = node.transport.replicas().map(|replicas| replicas.introduction(node.now))
+        else {
             return;
         };
-        let introduces_itself = node.transport.send_service(peer, Service::Introduction(said.clone()), &[]);
-        node.transport.send_service(peer, Service::Placement(said.placement.unwrap_or_default()), &[]);
+        let introduces_itself =
+            node.transport.send_service(peer, Service::Introduction(introduction.clone()), &[]);
+        node.transport.send_service(
+            peer,
+            Service::Placement(introduction.placement.unwrap_or_default()),
+            &[],
+        );
         self.introductions.retain(|id, _| {
             if id == peer {
                 introduces_itself
@@ -292,17 +301,25 @@ impl Autopilot {
         }
     }
 
-    pub(super) fn note_introduction(&mut self, node: &mut Parts<'_>, peer: &NodeId, said: Introduction) {
+    pub(super) fn note_introduction(
+        &mut self,
+        node: &mut Parts<'_>,
+        peer: &NodeId,
+        introduction: Introduction,
+    ) {
         if self.discovery.is_some() {
-            let said = Introduction { zone: said.zone.filter(|zone| is_zone(zone)), ..said };
-            self.introductions.insert(peer.clone(), (said, node.now));
+            let introduction =
+                Introduction { zone: introduction.zone.filter(|zone| is_zone(zone)), ..introduction };
+            self.introductions.insert(peer.clone(), (introduction, node.now));
         }
     }
 
-    pub(super) fn note_placement(&mut self, peer: &NodeId, said: Placement) {
-        if let Some((known, _)) = self.introductions.get_mut(peer) {
-            known.placement =
-                Some(Placement { machine: said.machine.filter(|machine| is_machine(machine)), ..said });
+    pub(super) fn note_placement(&mut self, peer: &NodeId, placement: Placement) {
+        if let Some((introduction, _)) = self.introductions.get_mut(peer) {
+            introduction.placement = Some(Placement {
+                machine: placement.machine.filter(|machine| is_machine(machine)),
+                ..placement
+            });
         }
     }
 
@@ -312,14 +329,14 @@ impl Autopilot {
         if *id == node.own.id {
             return Some(profile(node, &replicas.introduction(node.now), Duration::ZERO));
         }
-        let told = self.introductions.get(id).map(|(said, at)| (said, *at));
+        let introduced = self.introductions.get(id).map(|(introduction, at)| (introduction, *at));
         let probed = || {
             let (_, replica) = replicas
                 .answered()
-                .find(|(_, one)| one.id == *id && one.introduction != Introduction::default())?;
+                .find(|(_, replica)| replica.id == *id && replica.introduction != Introduction::default())?;
             Some((&replica.introduction, replica.probed_at))
         };
-        told.or_else(probed).map(|(said, at)| profile(node, said, node.now.since(at)))
+        introduced.or_else(probed).map(|(introduction, at)| profile(node, introduction, node.now.since(at)))
     }
 
     pub(super) fn zone_of(&self, node: Facts<'_>, id: &NodeId) -> Option<String> {

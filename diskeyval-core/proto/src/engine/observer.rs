@@ -34,7 +34,7 @@ pub(super) use feeds::Feeds;
 use subscription::{Subscriber, Subscription};
 
 /// The dials of an observer have numbers above this one, and those of the transport below.
-const FIRST_DIAL: u64 = 1 << 63;
+const FIRST_DIAL_ID: u64 = 1 << 63;
 
 /// The session of an observer lives for so long after its last write.
 const SESSION_TTL: Duration = Duration::from_secs(60);
@@ -49,9 +49,9 @@ pub(super) struct Observer {
 struct Observing {
     feed: Subscription,
     /// Set while requests go through the member: how many writes of the node had ended as unknown before.
-    unknown_before: Option<u64>,
+    unknown_writes_before: Option<u64>,
     /// Since when no member serves this replica, while one of another cluster answers.
-    doubts_since: Option<Instant>,
+    unserved_since: Option<Instant>,
     must_reset: bool,
 }
 
@@ -60,7 +60,7 @@ impl Observer {
     #[inline]
     pub(super) fn uplink(&self) -> Option<&Uplink> {
         let observing = self.active.as_ref()?;
-        if observing.unknown_before.is_some() { Some(&observing.feed.uplink) } else { None }
+        if observing.unknown_writes_before.is_some() { Some(&observing.feed.uplink) } else { None }
     }
 
     #[inline]
@@ -118,20 +118,24 @@ impl Observer {
     }
 
     fn subscribe(&mut self, node: &mut Parts<'_>, cluster: ClusterId, is_inquiry: bool) {
-        let dials = FIRST_DIAL + node.transport.reserve_dials();
-        let mut uplink = Uplink::new(Vec::new(), dials, SESSION_TTL, node.transport.fork_prng())
+        let first_dial = FIRST_DIAL_ID + node.transport.reserve_dials();
+        let mut uplink = Uplink::new(Vec::new(), first_dial, SESSION_TTL, node.transport.fork_prng())
             .of_observer(node.settings.election_timeout);
         uplink.wake(node.now);
         let feed = Subscription::new(cluster, uplink, is_inquiry);
-        self.active =
-            Some(Box::new(Observing { feed, unknown_before: None, doubts_since: None, must_reset: false }));
+        self.active = Some(Box::new(Observing {
+            feed,
+            unknown_writes_before: None,
+            unserved_since: None,
+            must_reset: false,
+        }));
     }
 
     /// Turns to another cluster under the name once no member of the observed one answers, and back if one does.
     fn check_cluster(&mut self, node: &mut Parts<'_>) {
         let is_outside = node.facts().belonging() == Belonging::Outside;
         let transport = &*node.transport;
-        let Some(Observing { feed, doubts_since, .. }) = self.active.as_deref_mut() else { return };
+        let Some(Observing { feed, unserved_since, .. }) = self.active.as_deref_mut() else { return };
         let found_clusters = || transport.found_members().map(|(.., cluster)| cluster);
         let answers = |cluster: ClusterId| found_clusters().any(|found| found == cluster);
         let own_cluster = transport.own_probe().cluster();
@@ -146,15 +150,15 @@ impl Observer {
             return;
         }
         if !is_outside || feed.uplink.is_connected() {
-            *doubts_since = None;
+            *unserved_since = None;
             return;
         }
         let is_other = |cluster: &ClusterId| *cluster != feed.cluster && transport.is_meant(*cluster);
         let Some(other_cluster) = found_clusters().find(is_other) else {
-            *doubts_since = None;
+            *unserved_since = None;
             return;
         };
-        doubts_since.get_or_insert(node.now);
+        unserved_since.get_or_insert(node.now);
         if observed_cluster_answers || !self.addresses_in_doubt(node.facts()).is_empty() {
             return;
         }
@@ -196,9 +200,9 @@ impl Observer {
         if is(Mutant::NobodyObserves) {
             return None;
         }
-        let is_full = |(_, one, cluster): &(&Address, &Replica, ClusterId)| {
-            one.is_full()
-                && replicas.is_fresh(one, node.now)
+        let is_full = |(_, replica, cluster): &(&Address, &Replica, ClusterId)| {
+            replica.is_full()
+                && replicas.is_fresh(replica, node.now)
                 && own_cluster.is_none_or(|own| own == *cluster)
                 && node.transport.is_meant(*cluster)
         };
@@ -215,7 +219,7 @@ impl Observer {
 
     /// Returns the addresses that have to answer before this replica knows whether its cluster is gone.
     pub(super) fn addresses_in_doubt(&self, node: Facts<'_>) -> Vec<Address> {
-        let since = self.active.as_ref().and_then(|observer| observer.doubts_since);
+        let since = self.active.as_ref().and_then(|observing| observing.unserved_since);
         match (since, node.transport.replicas()) {
             (Some(since), Some(replicas)) => replicas.unchecked_since(since).cloned().collect(),
             _ => Vec::new(),
@@ -224,7 +228,7 @@ impl Observer {
 
     #[inline]
     pub(super) fn must_reset(&self, node: Facts<'_>) -> bool {
-        self.active.as_ref().is_some_and(|observer| observer.must_reset)
+        self.active.as_ref().is_some_and(|observing| observing.must_reset)
             && node.belonging() == Belonging::Outside
             && !node.phase.is_ending()
     }
@@ -248,8 +252,8 @@ impl Observer {
     }
 
     pub(super) fn end_feed(&mut self, node: &mut Parts<'_>, why: &CloseReason) {
-        let Some(mut observer) = self.active.take() else { return };
-        let uplink = &mut observer.feed.uplink;
+        let Some(mut observing) = self.active.take() else { return };
+        let uplink = &mut observing.feed.uplink;
         uplink.end_session();
         uplink.close(why);
         node.effects.append(&mut uplink.effects);
@@ -265,19 +269,19 @@ impl Observer {
         // Before it has a log, a replica follows any leader that admits it.
         if node.raft.is_bootstrapped()
             && let Some(genesis) = node.raft.log().genesis()
-            && let Some(observer) = &self.active
-            && !observer.feed.is_inquiry
-            && genesis.cluster != observer.feed.cluster
+            && let Some(observing) = &self.active
+            && !observing.feed.is_inquiry
+            && genesis.cluster != observing.feed.cluster
         {
             self.leave_observed_cluster(node);
         }
-        let Some(observer) = &mut self.active else { return false };
+        let Some(observing) = &mut self.active else { return false };
         match input {
             Input::Opened { origin: Origin::Dialled(dial), .. } | Input::DialFailed { dial, .. } => {
-                dial.0 >= FIRST_DIAL
+                dial.0 >= FIRST_DIAL_ID
             }
             Input::Received { conn, .. } | Input::Drained { conn, .. } | Input::Closed { conn, .. } => {
-                observer.feed.uplink.owns(*conn)
+                observing.feed.uplink.owns(*conn)
             }
             _ => false,
         }
@@ -303,19 +307,20 @@ impl Observer {
         let is_member_with_leader =
             node.facts().belonging() == Belonging::Member && node.raft.has_living_leader();
         node.transport.set_outside(node.facts().belonging() == Belonging::Outside);
-        let Some(Observing { feed, unknown_before, must_reset, .. }) = self.active.as_deref_mut() else {
+        let Some(Observing { feed, unknown_writes_before, must_reset, .. }) = self.active.as_deref_mut()
+        else {
             return;
         };
         match status {
             None => {}
             Some(status) if !feed.is_inquiry => node.state.quota.take_over(&status.members, &node.own.id),
             Some(status) if is_damaged => {
-                *must_reset = status.members.iter().all(|one| one.node_id != node.own.id)
+                *must_reset = status.members.iter().all(|member| member.node_id != node.own.id)
             }
             Some(status) => *must_reset = is_successor(status.last_applied.0, node.raft.log().last().index.0),
         }
         if is_member_with_leader {
-            if let Some(before) = *unknown_before {
+            if let Some(before) = *unknown_writes_before {
                 let has_unknown_writes = node.requests.metrics.writes_unknown > before;
                 let is_session_needed =
                     node.requests.end_observing(feed.uplink.session(), has_unknown_writes);
@@ -327,13 +332,13 @@ impl Observer {
             return;
         }
         // A member that has restarted has not applied its admission yet.
-        if unknown_before.is_none()
+        if unknown_writes_before.is_none()
             && !node.seat.admitted
             && node.facts().in_log() != InLog::Incarnation
             && !feed.is_inquiry
         {
             node.requests.begin_observing(feed.uplink.route());
-            *unknown_before = Some(node.requests.metrics.writes_unknown);
+            *unknown_writes_before = Some(node.requests.metrics.writes_unknown);
             node.decide("serves through a member, since the cluster has no place for it".into());
         }
         if self.uplink().is_some()
@@ -346,8 +351,8 @@ impl Observer {
     /// Returns `true` if the feed has more to store or to answer.
     #[cold]
     pub(super) fn feed_can_advance(&self, node: Facts<'_>) -> bool {
-        self.active.as_ref().is_some_and(|observer| {
-            observer.feed.can_advance(node.raft, node.state.kv.applied(), node.snapshots.is_installing())
+        self.active.as_ref().is_some_and(|observing| {
+            observing.feed.can_advance(node.raft, node.state.kv.applied(), node.snapshots.is_installing())
         })
     }
 
@@ -355,23 +360,23 @@ impl Observer {
     pub(super) fn wake(&mut self, node: &mut Parts<'_>) {
         // Without heartbeats, turns are further apart.
         node.state.clock.advance(node.now, node.settings.election_timeout * 4, node.state.kv.expiries());
-        if let Some(observer) = &mut self.active {
-            observer.feed.uplink.wake(node.now);
+        if let Some(observing) = &mut self.active {
+            observing.feed.uplink.wake(node.now);
         }
     }
 
     /// Passes on what the observer has to send.
     #[cold]
     pub(super) fn flush(&mut self, node: &mut Parts<'_>) {
-        if let Some(uplink) = self.active.as_mut().map(|observer| &mut observer.feed.uplink) {
+        if let Some(uplink) = self.active.as_mut().map(|observing| &mut observing.feed.uplink) {
             uplink.flush();
             node.effects.append(&mut uplink.effects);
         }
     }
 
     pub(super) fn renew_uplink(&mut self, node: &mut Parts<'_>) {
-        if let Some(observer) = &mut self.active {
-            observer.feed.uplink.renew(node.requests);
+        if let Some(observing) = &mut self.active {
+            observing.feed.uplink.renew(node.requests);
         }
     }
 
@@ -427,10 +432,14 @@ impl Observer {
         }
         let replicas = node.transport.replicas()?;
         let is_seen = |seat: &Seat| {
-            let is_it = |one: &Replica| one.id == seat.id && Some(one.said.incarnation) == seat.bound;
+            let is_in_seat =
+                |replica: &Replica| replica.id == seat.id && Some(replica.said.incarnation) == seat.bound;
             // A linked member is not probed. Links remain of an admission that was never committed.
             let is_linked = seat.bound.is_some() && node.raft.linked_incarnation(&seat.id) == seat.bound;
-            is_linked || replicas.answered().any(|(_, one)| is_it(one) && replicas.is_fresh(one, node.now))
+            is_linked
+                || replicas
+                    .answered()
+                    .any(|(_, replica)| is_in_seat(replica) && replicas.is_fresh(replica, node.now))
         };
         let unseen: Vec<&Seat> = members.seats.iter().filter(|seat| !is_seen(seat)).collect();
         mutate!(unseen, ObserverReadyBeforeRepair => Vec::new());

@@ -45,7 +45,7 @@ pub(super) struct State {
     pub(super) quota: Quota,
     pub(super) memory: Memory,
     /// The most bytes of the updates of one entry that stay in a history too small for them.
-    largest_updates: usize,
+    max_update_bytes: usize,
 }
 
 impl State {
@@ -59,7 +59,7 @@ impl State {
             journal_bytes: limits.buffer_bytes / 2,
             quota: Quota::new(limits),
             memory: Memory::default(),
-            largest_updates: limits.largest_updates(),
+            max_update_bytes: limits.largest_updates(),
         }
     }
 
@@ -193,7 +193,7 @@ impl State {
         if self.journal.is_some() {
             self.answer_journal(now, requests);
         }
-        self.watches.history.drop_oversized(self.largest_updates);
+        self.watches.history.drop_oversized(self.max_update_bytes);
     }
 
     #[inline(never)]

@@ -18,7 +18,7 @@ use crate::types::{Asker, NodeId, Seat, default_handover};
 pub const HANDOVER_LIMIT: Duration = default_handover();
 
 /// The time to end the leases of the program, so that nobody waits for their times to live. It covers a failover.
-const LEASES_END_WITHIN: Duration = Duration::from_secs(2);
+const END_LEASES_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Autopilot {
     /// Lets the locks that the program still holds outlast the stop that follows, unless no other process could take them.
@@ -40,8 +40,8 @@ impl Autopilot {
         departure: Departure,
     ) -> Option<Ending> {
         let hands_over = self.discovery.is_some() || departure == Departure::Leave;
-        let has_a_part = node.facts().belonging() != Belonging::Outside || observer.uplink().is_some();
-        if !hands_over || !has_a_part {
+        let takes_part = node.facts().belonging() != Belonging::Outside || observer.uplink().is_some();
+        if !hands_over || !takes_part {
             return None;
         }
         if is(Mutant::EndsWithoutHandover) {
@@ -49,7 +49,7 @@ impl Autopilot {
         }
         let limit = self.discovery.as_ref().map_or(HANDOVER_LIMIT, |discovery| discovery.handover);
         let leases_end_by =
-            node.now + LEASES_END_WITHIN.min(limit / 4).max(node.settings.election_timeout / 2);
+            node.now + END_LEASES_TIMEOUT.min(limit / 4).max(node.settings.election_timeout / 2);
         node.requests.end_leases(leases_end_by);
         let grace = self.discovery.as_ref().and_then(|discovery| discovery.stop_grace).unwrap_or(limit);
         let handover = Handover::new(departure, self.ending_since.unwrap_or(node.now), limit, grace);
@@ -107,14 +107,15 @@ impl Autopilot {
                 .is_some_and(|leader| node.transport.is_linked(leader) && !understands(leader));
             return lacks_majority || has_old_leader;
         };
-        let lasts = |seat: &Seat| self.profile_of(node, &seat.id).is_none_or(|profile| !profile.is_temporary);
+        let is_persistent =
+            |seat: &Seat| self.profile_of(node, &seat.id).is_none_or(|profile| !profile.is_temporary);
         let voters = Voters {
             wanted: discovery.voters,
             present: members.seats.len(),
             lasting_and_staying: members
                 .seats
                 .iter()
-                .filter(|seat| seat.bound.is_some() && self.stays(node, seat) && lasts(seat))
+                .filter(|seat| seat.bound.is_some() && self.stays(node, seat) && is_persistent(seat))
                 .count(),
             may_have_successor: self.has_successor_among_learners(node)
                 || !self.newcomers(node, members).is_empty(),
@@ -211,8 +212,9 @@ impl Autopilot {
             None => return,
         };
         // An earlier release removes a voter without a successor at once, or never.
-        let is_earlier = node.transport.version_of(peer) < Service::Overdue.version();
-        let leaves = notice.departure == Departure::Leave || (is_earlier && is_temporary(node.facts()));
+        let is_earlier_release = node.transport.version_of(peer) < Service::Overdue.version();
+        let leaves =
+            notice.departure == Departure::Leave || (is_earlier_release && is_temporary(node.facts()));
         node.transport.send_service(peer, Service::Ending { leaves }, &[]);
         if notice.is_overdue {
             node.transport.send_service(peer, Service::Overdue, &[]);
@@ -282,16 +284,17 @@ impl Autopilot {
             if !node.transport.is_linked(&seat.id) || self.departures.contains_key(&seat.id) {
                 return None;
             }
-            let known = node.raft.progress(&seat.id)?;
-            let stored = (known.matched, known.received.map_or(0, |(_, bytes)| bytes));
+            let progress = node.raft.progress(&seat.id)?;
+            let stored = (progress.matched, progress.received.map_or(0, |(_, bytes)| bytes));
             Some((
                 seat.id.clone(),
-                Sighting { is_ready: node.raft.is_ready_to_vote(seat), stored, reports: known.reports },
+                Sighting { is_ready: node.raft.is_ready_to_vote(seat), stored, reports: progress.reports },
             ))
         };
-        let seen = members.members().filter_map(sighting).collect();
+        let sightings = members.members().filter_map(sighting).collect();
         let last = node.raft.log().last().index;
-        let has_progressed = self.catch_ups.advance(seen, last, node.now, node.settings.election_timeout);
+        let has_progressed =
+            self.catch_ups.advance(sightings, last, node.now, node.settings.election_timeout);
         if has_progressed {
             self.note_progress(node, &node.own.id);
             for id in self.departures.keys() {

@@ -20,14 +20,14 @@ use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, T
 const OWN_CHANGE: Requester = Requester::Own(u64::MAX);
 
 /// A member that has answered within so many times the patience of the leader may soon be a successor.
-const NEAR: u32 = 4;
+const NEAR_FACTOR: u32 = 4;
 
 /// What a leader has seen in its term.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Observations {
     term: Term,
-    began: Instant,
-    members: SmallMap<NodeId, Signs>,
+    began_at: Instant,
+    members: SmallMap<NodeId, Liveness>,
     /// The log entry of the latest membership, and since when this leader has seen it.
     membership_entry: EntryId,
     membership_since: Instant,
@@ -35,8 +35,8 @@ pub(super) struct Observations {
 
 /// The signs of life of a member. They count from the election of this leader, or from the admission of the member.
 #[derive(Clone, Copy, Debug, Hash)]
-struct Signs {
-    heard_at: Instant,
+struct Liveness {
+    last_contact: Instant,
     /// When it last could have voted.
     ready_at: Option<Instant>,
     /// When it last had room, and had either stored something or nothing to store.
@@ -62,7 +62,7 @@ impl Autopilot {
                 node.raft.note_probed_address(&seat.id, address);
             }
         }
-        self.note_signs(node, &members);
+        self.update_liveness(node, &members);
         let roles = self.roles(node.facts(), &members);
         if let Some(Choice { change, demoted, decision }) = roles.next_change() {
             let give_up_at = node.now + node.raft.patience();
@@ -97,23 +97,23 @@ impl Autopilot {
             newcomers: self.newcomers(node, members),
             promotes: discovery.is_some(),
             proven_after: replace_after,
-            is_newly_led: node.now.since(self.observations.began) < node.raft.patience(),
+            is_newly_led: node.now.since(self.observations.began_at) < node.raft.patience(),
             is_calm: node.now.since(self.observations.membership_since) >= replace_after,
         }
     }
 
-    fn note_signs(&mut self, node: &mut Parts<'_>, members: &Membership) {
+    fn update_liveness(&mut self, node: &mut Parts<'_>, members: &Membership) {
         let now = node.now;
-        let seen = &mut self.observations;
-        if seen.term != node.raft.term() {
-            *seen = Observations { term: node.raft.term(), began: now, ..Observations::default() };
+        let observations = &mut self.observations;
+        if observations.term != node.raft.term() {
+            *observations = Observations { term: node.raft.term(), began_at: now, ..Observations::default() };
         }
         let entry = node.raft.configuration().entry();
-        if seen.membership_entry != entry {
-            seen.membership_entry = entry;
-            seen.membership_since = now;
+        if observations.membership_entry != entry {
+            observations.membership_entry = entry;
+            observations.membership_since = now;
         }
-        seen.members.retain(|id, _| members.member(id).is_some());
+        observations.members.retain(|id, _| members.member(id).is_some());
         let last = node.raft.log().last().index;
         for seat in members.members() {
             // A leader whose disk stores nothing steps down by itself.
@@ -124,23 +124,23 @@ impl Autopilot {
             } else {
                 Default::default()
             };
-            let new = Signs { heard_at: now, ready_at: None, worked_at: now, stored };
-            let signs = seen.members.entry(seat.id.clone()).or_insert(new);
+            let new = Liveness { last_contact: now, ready_at: None, worked_at: now, stored };
+            let liveness = observations.members.entry(seat.id.clone()).or_insert(new);
             if let Some(contact) = contact {
-                signs.heard_at = signs.heard_at.max(contact);
+                liveness.last_contact = liveness.last_contact.max(contact);
             }
             if node.raft.is_ready_to_vote(seat) {
-                signs.ready_at = Some(signs.heard_at);
+                liveness.ready_at = Some(liveness.last_contact);
             }
-            let keeps_up = signs.stored != stored || stored.0 >= last;
+            let keeps_up = liveness.stored != stored || stored.0 >= last;
             mutate!(keeps_up, HungVoterStays => true);
-            signs.stored = stored;
+            liveness.stored = stored;
             let has_room = !node.raft.is_disk_full(&seat.id);
             mutate!(has_room, FullVoterStays => true);
             // The time of an absence is not the fault of a disk. A member that cannot store the term sends only pings.
             let is_away = seat.id != node.own.id && !node.transport.is_linked(&seat.id);
             if is_away || (has_room && keeps_up) {
-                signs.worked_at = now;
+                liveness.worked_at = now;
             }
         }
     }
@@ -154,16 +154,16 @@ impl Autopilot {
     ) -> Observed {
         let id = seat.id.clone();
         let is_voter = members.seat(&id).is_some();
-        let signs = self.observations.members.get(&id);
-        let silence = signs.map_or(Duration::ZERO, |signs| node.now.since(signs.heard_at));
-        let idleness = signs.map_or(Duration::ZERO, |signs| node.now.since(signs.worked_at));
-        let ready_at = signs.and_then(|signs| signs.ready_at);
+        let liveness = self.observations.members.get(&id);
+        let silence = liveness.map_or(Duration::ZERO, |liveness| node.now.since(liveness.last_contact));
+        let idleness = liveness.map_or(Duration::ZERO, |liveness| node.now.since(liveness.worked_at));
+        let ready_at = liveness.and_then(|liveness| liveness.ready_at);
         let is_barred = !is_voter && (self.is_duplicate(node, &id) || node.raft.is_disk_full(&id));
         let health = if silence >= replace_after {
             Health::Silent
         } else if idleness >= replace_after {
             Health::Unfit
-        } else if is_barred || silence >= node.raft.patience() * NEAR {
+        } else if is_barred || silence >= node.raft.patience() * NEAR_FACTOR {
             Health::Away
         } else if silence < node.raft.patience() && node.raft.is_ready_to_vote(seat) {
             Health::Ready
@@ -241,10 +241,10 @@ impl Autopilot {
             mutate!(is_compatible, AdmitsOtherCluster => true);
             is_compatible
         };
-        let fit = replicas.preferred().filter(|(address, replica)| {
+        let admissible = replicas.preferred().filter(|(address, replica)| {
             members.member(&replica.id).is_none()
                 && !self.departures.contains_key(&replica.id)
-                && !replica.introduction.placement.as_ref().is_some_and(|it| it.is_ending)
+                && !replica.introduction.placement.as_ref().is_some_and(|placement| placement.is_ending)
                 && is_compatible(address, replica)
                 && !self.is_duplicate(node, &replica.id)
         });
@@ -252,9 +252,13 @@ impl Autopilot {
             id: replica.id.clone(),
             address: address.clone(),
             profile: super::profile(node, &replica.introduction, node.now.since(replica.probed_at)),
-            is_fit: !replica.introduction.placement.as_ref().is_some_and(|it| it.waits_for_disk),
+            is_fit: !replica
+                .introduction
+                .placement
+                .as_ref()
+                .is_some_and(|placement| placement.waits_for_disk),
             is_fresh: replicas.is_fresh(replica, node.now),
         };
-        fit.map(newcomer).collect()
+        admissible.map(newcomer).collect()
     }
 }

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::{Autopilot, PATIENCE};
+use super::{Autopilot, TRUST_INTERVALS};
 use crate::engine::observer::Observer;
 use crate::engine::parts::{Belonging, Facts, Parts};
 use crate::fleet::founding::{duplicate, mismatch};
@@ -39,8 +39,8 @@ impl Autopilot {
         let mut obstacles: Vec<String> = replicas.trouble.iter().cloned().collect();
         for (address, replica) in replicas.answered() {
             obstacles.extend(mismatch(address, replica, &own));
-            let twice = replicas.duplicate_of(&replica.id).filter(|(first, _)| *first == address);
-            obstacles.extend(twice.map(|(one, other)| duplicate(&replica.id, one, other)));
+            let duplicates = replicas.duplicate_of(&replica.id).filter(|(first, _)| *first == address);
+            obstacles.extend(duplicates.map(|(first, second)| duplicate(&replica.id, first, second)));
         }
         obstacles
     }
@@ -66,8 +66,8 @@ impl Autopilot {
             return Some(observer.trouble(node).map_or(Standing::Observer, Standing::Waiting));
         }
         let own = node.transport.own_probe();
-        let why = if let Some((one, other)) = replicas.duplicate_of(&node.own.id) {
-            duplicate(&node.own.id, one, other)
+        let why = if let Some((first, second)) = replicas.duplicate_of(&node.own.id) {
+            duplicate(&node.own.id, first, second)
         } else if node.raft.leader().is_some() && node.seat.removed_by.is_none() {
             "the leader admits this node once it has caught up".into()
         } else if replicas.met.is_some() || node.raft.is_bootstrapped() {
@@ -112,12 +112,12 @@ impl Autopilot {
 
 /// Returns why a replica waits for a cluster that it has met. If that goes on, the text names a replica that has data.
 fn not_admitted(node: Facts<'_>, replicas: &Replicas) -> String {
-    let has_waited =
-        Duration::from_millis(replicas.introduction(node.now).uptime) >= replicas.interval() * 2 * PATIENCE;
-    match replicas.preferred().find(|(_, one)| one.has_data() && has_waited) {
-        Some((address, one)) => format!(
+    let has_waited = Duration::from_millis(replicas.introduction(node.now).uptime)
+        >= replicas.interval() * 2 * TRUST_INTERVALS;
+    match replicas.preferred().find(|(_, replica)| replica.has_data() && has_waited) {
+        Some((address, replica)) => format!(
             "{NOT_ADMITTED}. If those are lost, `recover` a replica with data, such as {} at {address}",
-            one.id
+            replica.id
         ),
         None => NOT_ADMITTED.into(),
     }

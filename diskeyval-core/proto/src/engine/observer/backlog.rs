@@ -23,7 +23,7 @@ pub(super) struct Backlog {
     snapshot: Option<Box<Decoder>>,
 }
 
-fn size(message: &ClientMessage) -> usize {
+fn message_size(message: &ClientMessage) -> usize {
     size_of::<ClientMessage>() + message.bytes()
 }
 
@@ -58,7 +58,11 @@ impl Backlog {
     }
 
     /// Takes the next bytes of a snapshot. Returns the snapshot once it is complete.
-    pub(super) fn push_state(&mut self, bytes: &[u8], done: bool) -> Result<Option<Snapshot>, CloseReason> {
+    pub(super) fn push_snapshot_chunk(
+        &mut self,
+        bytes: &[u8],
+        done: bool,
+    ) -> Result<Option<Snapshot>, CloseReason> {
         self.snapshot.get_or_insert_default().push(bytes).map_err(|_| CloseReason::Malformed)?;
         if !done {
             return Ok(None);
@@ -74,7 +78,7 @@ impl Backlog {
     }
 
     pub(super) fn push_message(&mut self, message: ClientMessage) {
-        self.bytes += size(&message);
+        self.bytes += message_size(&message);
         // A member that finds a result in a snapshot of its leader sends that result before the snapshot.
         let revision = match &message {
             ClientMessage::Written { result: Ok(result), .. } | ClientMessage::ReadBack { result, .. } => {
@@ -87,7 +91,7 @@ impl Backlog {
 
     /// Drops all but the entries, since the connection has ended. Requests are sent to the next member again.
     pub(super) fn end_connection(&mut self) {
-        self.bytes -= self.messages.drain(..).map(|(_, message)| size(&message)).sum::<usize>();
+        self.bytes -= self.messages.drain(..).map(|(_, message)| message_size(&message)).sum::<usize>();
         self.snapshot = None;
     }
 
@@ -117,7 +121,7 @@ impl Backlog {
             return None;
         }
         let (_, message) = self.messages.pop_front()?;
-        self.bytes -= size(&message);
+        self.bytes -= message_size(&message);
         Some(message)
     }
 }

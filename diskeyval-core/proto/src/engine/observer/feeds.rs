@@ -16,7 +16,7 @@ use crate::types::entry::MAX_BATCH_ENTRIES;
 use crate::types::{CloseReason, ConnId, Index, Instant, Limits, Settings};
 
 /// The bytes of entries or of a snapshot in one message, unless one entry is larger.
-const CHUNK: usize = 256 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
 
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Feeds {
@@ -24,11 +24,11 @@ pub(in crate::engine) struct Feeds {
     snapshots: BTreeMap<ConnId, Encoder>,
     pub(in crate::engine) allowance: Allowance,
     /// The observer that has got the last chunk of those, and the number of all chunks.
-    served: Option<ConnId>,
+    last_served: Option<ConnId>,
     pub(in crate::engine) chunks: u64,
     /// When this member last knew a leader, and when it last kept up with one.
-    led_at: Option<Instant>,
-    current_at: Option<Instant>,
+    had_leader_at: Option<Instant>,
+    kept_up_at: Option<Instant>,
 }
 
 impl Feeds {
@@ -37,32 +37,32 @@ impl Feeds {
         Feeds {
             snapshots: BTreeMap::new(),
             allowance,
-            served: None,
+            last_served: None,
             chunks: 0,
-            led_at: None,
-            current_at: None,
+            had_leader_at: None,
+            kept_up_at: None,
         }
     }
 
-    /// Returns `true` if this member is fit to serve observers. `lags` is what its leader says; `None` without one. A failover ends
+    /// Returns `true` if this member is fit to serve observers. `is_lagging` is what its leader says; `None` without one. A failover ends
     /// within the time limits, and so does a lag that one report of the leader shows.
     pub(in crate::engine) fn is_fit(
         &mut self,
-        lags: Option<bool>,
+        is_lagging: Option<bool>,
         now: Instant,
         election_timeout: Duration,
     ) -> bool {
-        if lags.is_some() {
-            self.led_at = Some(now);
+        if is_lagging.is_some() {
+            self.had_leader_at = Some(now);
         }
-        let keeps_up = lags == Some(false);
+        let keeps_up = is_lagging == Some(false);
         mutate!(keeps_up, LaggingMemberKeepsObservers => true);
         if keeps_up {
-            self.current_at = Some(now);
+            self.kept_up_at = Some(now);
         }
         let is_within = |at: Option<Instant>, limit| at.is_some_and(|at| now.since(at) < limit);
-        is_within(self.led_at, election_timeout * 2)
-            && is_within(self.current_at, election_timeout * 2 + LAG_INTERVAL)
+        is_within(self.had_leader_at, election_timeout * 2)
+            && is_within(self.kept_up_at, election_timeout * 2 + LAG_INTERVAL)
     }
 
     /// Returns what follows an entry, up to the last one that this node has applied.
@@ -84,7 +84,7 @@ impl Feeds {
         }
         // A membership counts as 32 entries of a batch.
         let count = usize::try_from(missing).unwrap_or(usize::MAX).min(MAX_BATCH_ENTRIES / 32);
-        let entries: Vec<Bytes> = raft.log().batch(after.next(), CHUNK).take(count).cloned().collect();
+        let entries: Vec<Bytes> = raft.log().batch(after.next(), CHUNK_BYTES).take(count).cloned().collect();
         (!entries.is_empty()).then(|| Queued::Entries(after.next(), entries))
     }
 
@@ -94,13 +94,14 @@ impl Feeds {
         if !self.allowance.has_room() {
             return None;
         }
-        let encode =
-            |encoder: &mut Encoder| Some((self.allowance.encode(encoder, CHUNK).ok()?, encoder.is_done()));
+        let encode = |encoder: &mut Encoder| {
+            Some((self.allowance.encode(encoder, CHUNK_BYTES).ok()?, encoder.is_done()))
+        };
         let (bytes, done) = self.snapshots.get_mut(&conn).and_then(encode).unwrap_or((Bytes::new(), true));
         if done {
             self.forget(conn);
         }
-        self.served = Some(conn);
+        self.last_served = Some(conn);
         self.chunks += 1;
         Some((bytes, done))
     }
@@ -126,7 +127,7 @@ impl Feeds {
             transport.close_client(conn, CloseReason::Replaced);
         }
         self.allowance.renew();
-        transport.send_states(self.served, |conn| self.next_chunk(conn));
+        transport.send_states(self.last_served, |conn| self.next_chunk(conn));
         self.snapshots.retain(|conn, _| transport.clients.is_observer(*conn));
         frozen.has_feeds = !self.snapshots.is_empty();
     }

@@ -20,14 +20,14 @@ use crate::types::{
 };
 
 /// The time for a member to answer a question, in milliseconds.
-const ANSWER_WITHIN: u64 = 2000;
+const ANSWER_TIMEOUT_MS: u64 = 2000;
 
 /// How often the member is asked for its status.
-const STATUS_EVERY: Duration = Duration::from_secs(2);
+const STATUS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The numbers of questions that no read has: that for the status, and the linearizable read before it in an inquiry.
-const STATUS: u64 = 0;
-const BEFORE_STATUS: u64 = u64::MAX;
+const STATUS_QUESTION: u64 = 0;
+const READ_BEFORE_STATUS_QUESTION: u64 = u64::MAX;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Subscription {
@@ -37,18 +37,18 @@ pub(super) struct Subscription {
     pub(super) is_inquiry: bool,
     backlog: Backlog,
     /// The entry after which the feed was last requested.
-    after: Index,
+    requested_after: Index,
     /// The uncommitted end of the log differs from that of a member, or is longer.
-    has_wrong_tail: bool,
+    has_conflicting_tail: bool,
     /// The receipt for the log as it was when it had caught up with the present member.
     caught_up: Option<Receipt>,
     /// The leader as a member has named it, and when the log last was current.
     leader: Option<(Option<NodeId>, Term, Instant)>,
     /// The last status of a member, and when the next one is requested.
     status: Option<ClientReply>,
-    status_at: Instant,
+    next_status_at: Instant,
     /// What the member knows of this replica. `None`: the member takes no description.
-    described: Option<Description>,
+    sent_description: Option<Description>,
 }
 
 /// The parts of a node that its subscription uses.
@@ -71,13 +71,13 @@ impl Subscription {
             uplink,
             is_inquiry,
             backlog: Backlog::default(),
-            after: Index(0),
-            has_wrong_tail: false,
+            requested_after: Index(0),
+            has_conflicting_tail: false,
             caught_up: None,
             leader: None,
             status: None,
-            status_at: Instant::ZERO,
-            described: None,
+            next_status_at: Instant::ZERO,
+            sent_description: None,
         }
     }
 
@@ -105,7 +105,7 @@ impl Subscription {
     /// again: if that is the same at the member, so is the whole log.
     fn resume_after(&self, raft: &Raft) -> Index {
         let last = raft.log().last().index;
-        if last == Index(0) || !raft.is_bootstrapped() || self.has_wrong_tail {
+        if last == Index(0) || !raft.is_bootstrapped() || self.has_conflicting_tail {
             return raft.commit();
         }
         let after = raft.commit().max(Index(last.0 - 1));
@@ -116,10 +116,10 @@ impl Subscription {
     /// Takes news of a connection. Returns the connection if messages may have arrived on it.
     pub(super) fn take_input(&mut self, input: Input, node: &mut Subscriber<'_>) -> Option<ConnId> {
         if matches!(input, Input::Opened { .. }) && !self.is_inquiry {
-            self.after = self.resume_after(node.raft);
+            self.requested_after = self.resume_after(node.raft);
         }
         let cluster = self.cluster;
-        let after = if self.is_inquiry { Index::MAX_KEPT } else { self.after };
+        let after = if self.is_inquiry { Index::MAX_KEPT } else { self.requested_after };
         let hello = || ClientMessage::Observe { versions: CLIENT_VERSIONS, cluster, after };
         self.uplink.take_input(input, hello, node.requests)
     }
@@ -145,10 +145,10 @@ impl Subscription {
         let is_up = self.uplink.is_up(conn);
         match message {
             ClientMessage::Welcome { cluster, members, version } if !is_up && cluster == self.cluster => {
-                self.described = (version >= REPLICAS).then(Description::default);
-                self.backlog = Backlog::after(self.after);
+                self.sent_description = (version >= REPLICAS).then(Description::default);
+                self.backlog = Backlog::after(self.requested_after);
                 self.caught_up = None;
-                self.status_at = node.now;
+                self.next_status_at = node.now;
                 self.uplink.connected(conn, members, node.requests);
             }
             message if !is_up => self.uplink.receive(conn, message, node.requests)?,
@@ -173,7 +173,7 @@ impl Subscription {
             }
             ClientMessage::State { bytes, done } => {
                 self.uplink.was_served();
-                let Some(snapshot) = self.backlog.push_state(&bytes, done)? else { return Ok(None) };
+                let Some(snapshot) = self.backlog.push_snapshot_chunk(&bytes, done)? else { return Ok(None) };
                 if snapshot.genesis.cluster != self.cluster {
                     return Err(CloseReason::Malformed);
                 }
@@ -183,7 +183,7 @@ impl Subscription {
             ClientMessage::LedBy { id: Some(_), .. }
                 if !node.is_installing && self.backlog.has_gap(node.raft) =>
             {
-                return Err(self.give_up_tail());
+                return Err(self.distrust_log_tail());
             }
             message => {
                 if let ClientMessage::LedBy { term, .. } = message {
@@ -199,13 +199,13 @@ impl Subscription {
         if node.is_installing {
             Ok(())
         } else {
-            self.backlog.store(node.raft).map_err(|_| self.give_up_tail())
+            self.backlog.store(node.raft).map_err(|_| self.distrust_log_tail())
         }
     }
 
     /// Lets the next connection begin at the commit index. Returns the reason to close this one.
-    fn give_up_tail(&mut self) -> CloseReason {
-        self.has_wrong_tail = true;
+    fn distrust_log_tail(&mut self) -> CloseReason {
+        self.has_conflicting_tail = true;
         self.backlog = Backlog::default();
         CloseReason::Replaced
     }
@@ -223,7 +223,7 @@ impl Subscription {
             while result.is_ok()
                 && let Some(message) = self.backlog.next_message(node.applied)
             {
-                match self.use_message(conn, message, node) {
+                match self.handle_message(conn, message, node) {
                     Ok(None) => {}
                     Ok(Some(received)) => status = Some(received),
                     Err(why) => result = Err(why),
@@ -233,18 +233,18 @@ impl Subscription {
                 self.uplink.disconnect(conn, why, node.requests);
             }
         }
-        self.note_disconnection();
+        self.reset_if_disconnected();
         status
     }
 
-    fn note_disconnection(&mut self) {
+    fn reset_if_disconnected(&mut self) {
         if !self.uplink.is_connected() {
             self.caught_up = None;
             self.backlog.end_connection();
         }
     }
 
-    fn use_message(
+    fn handle_message(
         &mut self,
         conn: ConnId,
         message: ClientMessage,
@@ -252,16 +252,16 @@ impl Subscription {
     ) -> Result<Option<Status>, CloseReason> {
         match message {
             ClientMessage::LedBy { id: None, .. } if self.caught_up.is_none() => {}
-            ClientMessage::LedBy { id: named, term } => {
+            ClientMessage::LedBy { id: leader, term } => {
                 self.caught_up.get_or_insert_with(|| node.raft.log_receipt());
-                self.leader = Some((named, term, node.now));
+                self.leader = Some((leader, term, node.now));
             }
-            ClientMessage::Answer { question: STATUS, answer: Ok(reply), .. } => {
+            ClientMessage::Answer { question: STATUS_QUESTION, answer: Ok(reply), .. } => {
                 self.status = Some(reply);
                 return Ok(self.status_of_member());
             }
-            ClientMessage::Answer { question: BEFORE_STATUS, answer: Ok(_), .. } => {
-                self.ask(STATUS, ClientQuestion::Status)
+            ClientMessage::Answer { question: READ_BEFORE_STATUS_QUESTION, answer: Ok(_), .. } => {
+                self.ask(STATUS_QUESTION, ClientQuestion::Status)
             }
             ClientMessage::Answer { question, applied, answer } => {
                 self.uplink.note_answer(applied, &answer);
@@ -273,7 +273,7 @@ impl Subscription {
     }
 
     fn ask(&mut self, question: u64, what: ClientQuestion) {
-        self.uplink.send(ClientMessage::Ask { question, within: ANSWER_WITHIN, seen: 0, what });
+        self.uplink.send(ClientMessage::Ask { question, within: ANSWER_TIMEOUT_MS, seen: 0, what });
     }
 
     /// Lets the member confirm a read of its own. The entries up to then arrive before its answer.
@@ -297,20 +297,20 @@ impl Subscription {
     pub(super) fn keep_connected(&mut self, node: &mut Subscriber<'_>) {
         if let Some(waiting) = self.waiting(node.requests, node.is_installing) {
             self.uplink.keep_connected(waiting, node.requests);
-            self.note_disconnection();
+            self.reset_if_disconnected();
         }
-        if self.uplink.is_connected() && self.status_at <= node.now {
-            self.status_at = node.now + STATUS_EVERY;
-            if let Some(described) = &mut self.described
-                && described != node.description
+        if self.uplink.is_connected() && self.next_status_at <= node.now {
+            self.next_status_at = node.now + STATUS_INTERVAL;
+            if let Some(sent_description) = &mut self.sent_description
+                && sent_description != node.description
             {
-                described.clone_from(node.description);
-                self.uplink.send(ClientMessage::Describe(described.clone().into()));
+                sent_description.clone_from(node.description);
+                self.uplink.send(ClientMessage::Describe(sent_description.clone().into()));
             }
             if self.is_inquiry {
-                self.ask_for_read(BEFORE_STATUS, Read::Linearizable);
+                self.ask_for_read(READ_BEFORE_STATUS_QUESTION, Read::Linearizable);
             } else {
-                self.ask(STATUS, ClientQuestion::Status);
+                self.ask(STATUS_QUESTION, ClientQuestion::Status);
             }
         }
     }
@@ -333,8 +333,8 @@ impl Subscription {
     }
 
     pub(super) fn deadline(&self, requests: &PendingRequests, is_installing: bool) -> Option<Deadline> {
-        let status_at = self.uplink.is_connected().then_some(self.status_at);
+        let next_status_at = self.uplink.is_connected().then_some(self.next_status_at);
         let waiting = self.waiting(requests, is_installing)?;
-        Some(self.uplink.deadline(waiting, requests)?.or(status_at, Timer::Request))
+        Some(self.uplink.deadline(waiting, requests)?.or(next_status_at, Timer::Request))
     }
 }

@@ -9,7 +9,7 @@ use crate::types::{Index, Instant, NodeId, ProgramVersion, StorageKind};
 
 /// A memory-only leader reports what all members hold each time it has applied so many bytes of log. A log of this size stays in
 /// the caches of a processor.
-const REPLICATED_EVERY: u64 = 256 << 10;
+const REPLICATED_EVERY_BYTES: u64 = 256 << 10;
 
 /// What the other members know.
 #[derive(Clone, Debug, Default, Hash)]
@@ -28,12 +28,12 @@ pub(in crate::engine) struct Announced {
 impl Announced {
     /// Notifies the members when the disk of this node becomes full, and when it has room again. Returns `true` if it has.
     pub(in crate::engine) fn room(&mut self, is_full: bool, transport: &mut Transport) -> bool {
-        let is_news = is_full != self.disk_full;
-        if is_news {
+        let has_changed = is_full != self.disk_full;
+        if has_changed {
             self.disk_full = is_full;
             transport.send_to_all(|| Service::Room { is_full });
         }
-        is_news
+        has_changed
     }
 
     /// Tells the members when programs of this node begin to watch for changes. Then the leader does not postpone
@@ -43,14 +43,14 @@ impl Announced {
         &mut self,
         has_watches: bool,
         now: Instant,
-        pause: Duration,
+        idle_timeout: Duration,
         transport: &mut Transport,
     ) {
         if has_watches {
             self.watched_at = now;
         }
-        let is_over = || now.since(self.watched_at) >= pause;
-        let is_watching = has_watches || (self.watching && !is_over());
+        let is_idle = || now.since(self.watched_at) >= idle_timeout;
+        let is_watching = has_watches || (self.watching && !is_idle());
         if is_watching != self.watching {
             self.watching = is_watching;
             transport.send_to_all(|| Service::Watching { is_watching });
@@ -62,7 +62,7 @@ impl Announced {
     #[inline]
     pub(in crate::engine) fn replicated(&mut self, raft: &Raft, transport: &mut Transport) -> Option<Index> {
         let applied_bytes = raft.log().total_taken_bytes();
-        if applied_bytes - self.applied_bytes_at_check < REPLICATED_EVERY {
+        if applied_bytes - self.applied_bytes_at_check < REPLICATED_EVERY_BYTES {
             return None;
         }
         self.applied_bytes_at_check = applied_bytes;

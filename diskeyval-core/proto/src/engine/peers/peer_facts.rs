@@ -24,7 +24,7 @@ pub(in crate::engine) struct PeerFacts {
     lags_term: Term,
     /// The last report of a leader, which may be this node. A cluster whose members keep up has no reports.
     lags: Lags,
-    look_at: Instant,
+    next_check_at: Instant,
 }
 
 impl PeerFacts {
@@ -49,9 +49,9 @@ impl PeerFacts {
     /// Returns `true` once in each interval between reports.
     #[inline]
     pub(in crate::engine) fn is_due(&mut self, now: Instant) -> bool {
-        let is_due = now >= self.look_at;
+        let is_due = now >= self.next_check_at;
         if is_due {
-            self.look_at = now + LAG_INTERVAL;
+            self.next_check_at = now + LAG_INTERVAL;
         }
         is_due
     }

@@ -10,23 +10,23 @@ use crate::transport::{Service, Transport};
 use crate::types::{Description, Instant, MemberStatus, NodeId, Roster};
 
 /// The least time between two reports.
-const INTERVAL: Duration = Duration::from_secs(1);
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A rotation stands still after so long without progress.
-const STANDSTILL: Duration = Duration::from_secs(60);
+const STANDSTILL_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct Rosters {
     own: Roster,
-    of_linked: SmallMap<NodeId, Roster>,
-    report_at: Instant,
+    peers: SmallMap<NodeId, Roster>,
+    next_report_at: Instant,
     rotation: Rotation,
 }
 
 impl Rosters {
     pub(in crate::engine) fn note(&mut self, peer: &NodeId, roster: Roster) {
         let roster = if roster.is_valid() { roster } else { Roster::default() };
-        self.of_linked.insert(peer.clone(), roster);
+        self.peers.insert(peer.clone(), roster);
     }
 
     pub(in crate::engine) fn link_up(&self, peer: &NodeId, transport: &mut Transport) {
@@ -36,20 +36,20 @@ impl Rosters {
     }
 
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
-        self.of_linked.remove(peer);
+        self.peers.remove(peer);
     }
 
     /// Tells the members if the own roster has changed.
     #[inline]
     pub(in crate::engine) fn report(&mut self, now: Instant, own: &Own, transport: &mut Transport) {
-        if self.report_at <= now {
+        if self.next_report_at <= now {
             self.report_now(now, own, transport);
         }
     }
 
     #[cold]
     fn report_now(&mut self, now: Instant, own: &Own, transport: &mut Transport) {
-        self.report_at = now + INTERVAL;
+        self.next_report_at = now + REPORT_INTERVAL;
         let roster = Roster {
             secrets: own.description.secrets.clone(),
             observers: transport.clients.described_observers().collect(),
@@ -58,28 +58,28 @@ impl Rosters {
             transport.send_to_all(|| Service::Roster(roster.clone()));
             self.own = roster;
         }
-        let rosters = self.of_linked.values().chain([&self.own]);
-        let lists = rosters
-            .flat_map(|roster| roster.observers.iter().map(|(_, one)| &one.secrets).chain([&roster.secrets]));
-        self.rotation.note(lists, now);
+        let rosters = self.peers.values().chain([&self.own]);
+        let lists = rosters.flat_map(|roster| {
+            roster.observers.iter().map(|(_, description)| &description.secrets).chain([&roster.secrets])
+        });
+        self.rotation.update(lists, now);
     }
 
     pub(in crate::engine) fn secrets_of(&self, peer: &NodeId) -> Vec<String> {
-        self.of_linked.get(peer).map(|roster| roster.secrets.clone()).unwrap_or_default()
+        self.peers.get(peer).map(|roster| roster.secrets.clone()).unwrap_or_default()
     }
 
     /// Returns the observers of all linked members. One that moves may be in two rosters.
     pub(in crate::engine) fn observers(&self) -> Vec<MemberStatus> {
-        let all =
-            self.of_linked.values().chain([&self.own]).flat_map(|roster| roster.observers.iter().cloned());
+        let all = self.peers.values().chain([&self.own]).flat_map(|roster| roster.observers.iter().cloned());
         all.collect::<SmallMap<NodeId, Description>>()
             .into_iter()
-            .map(|(id, one)| one.into_observer(id))
+            .map(|(id, description)| description.into_observer(id))
             .collect()
     }
 
     pub(in crate::engine) fn are_secrets_settled(&self, now: Instant) -> bool {
-        now.since(self.rotation.progressed_at) >= STANDSTILL
+        now.since(self.rotation.progressed_at) >= STANDSTILL_TIMEOUT
     }
 }
 
@@ -92,7 +92,7 @@ struct Rotation {
 }
 
 impl Rotation {
-    fn note<'l>(&mut self, lists: impl Iterator<Item = &'l Vec<String>>, now: Instant) {
+    fn update<'l>(&mut self, lists: impl Iterator<Item = &'l Vec<String>>, now: Instant) {
         let mut users: SmallMap<&Vec<String>, usize> = SmallMap::new();
         for list in lists.filter(|list| !list.is_empty()) {
             *users.entry(list).or_default() += 1;
@@ -121,8 +121,8 @@ mod tests {
         let mut is_settled_with = |replicas: &str| {
             let lists: Vec<Vec<String>> =
                 replicas.split(' ').map(|list| list.chars().map(String::from).collect()).collect();
-            rosters.rotation.note(lists.iter(), now);
-            now = now + STANDSTILL * 2 / 3;
+            rosters.rotation.update(lists.iter(), now);
+            now = now + STANDSTILL_TIMEOUT * 2 / 3;
             rosters.are_secrets_settled(now)
         };
         assert_eq!(

@@ -19,7 +19,7 @@ use crate::types::{Index, Instant, Settings};
 
 /// A leader applies half of its unapplied log in a turn, but at least so many entries. Smaller parts cost more in messages than they
 /// save in waiting.
-const SMALLEST_PART: u64 = 32;
+const MIN_PART_ENTRIES: u64 = 32;
 
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Applying {
@@ -29,7 +29,7 @@ pub(in crate::engine) struct Applying {
     /// The bytes that a turn may touch, however many new entries there are.
     max_allowance: u64,
     /// The [`Machine::touched`] at which this turn ends.
-    ends_at: u64,
+    touched_limit: u64,
     /// The total size of the applied entries at which it ends, too.
     snapshot_at: u64,
     /// The weight of the log when the turn began.
@@ -52,7 +52,7 @@ impl Applying {
             may_wait,
             min_allowance,
             max_allowance,
-            ends_at: min_allowance,
+            touched_limit: min_allowance,
             snapshot_at: u64::MAX,
             // The log that a node has read from its directory is not new.
             weight: u64::MAX,
@@ -70,7 +70,7 @@ impl Applying {
         let new_weight = weight.saturating_sub(self.weight);
         self.weight = weight;
         let allowance = self.min_allowance.saturating_add(2 * new_weight).min(self.max_allowance);
-        self.ends_at = kv.touched().saturating_add(allowance);
+        self.touched_limit = kv.touched().saturating_add(allowance);
         self.is_continued = core::mem::take(&mut self.is_due);
     }
 
@@ -79,15 +79,15 @@ impl Applying {
     pub(in crate::engine) fn limit(&mut self, raft: &Raft, applied: Index) -> Index {
         let commit = raft.commit();
         let (last, applied_before) = self.began_with;
-        let has_news = raft.log().last().index > last;
+        let has_new_entries = raft.log().last().index > last;
         // If entries of this turn are committed already, no other node waits for them.
         let limit = if !self.may_wait || commit <= applied || commit > last {
             commit
-        } else if has_news && !self.is_continued {
+        } else if has_new_entries && !self.is_continued {
             applied
         } else if raft.is_leader() {
             let unapplied = last.0.saturating_sub(applied_before.0);
-            commit.min(Index(applied_before.0 + SMALLEST_PART.max(unapplied / 2)))
+            commit.min(Index(applied_before.0 + MIN_PART_ENTRIES.max(unapplied / 2)))
         } else {
             commit
         };
@@ -98,7 +98,8 @@ impl Applying {
     /// Returns `true` if this turn may apply another entry.
     #[inline]
     pub(in crate::engine) fn has_budget(&mut self, raft: &Raft, kv: &Machine) -> bool {
-        let is_spent = (kv.touched() >= self.ends_at || raft.log().total_taken_bytes() >= self.snapshot_at)
+        let is_spent = (kv.touched() >= self.touched_limit
+            || raft.log().total_taken_bytes() >= self.snapshot_at)
             && kv.applied() < raft.commit();
         mutate!(is_spent, TurnUnbounded => false);
         self.is_due |= is_spent;

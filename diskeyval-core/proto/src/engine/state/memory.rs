@@ -16,11 +16,11 @@ use crate::kv::Machine;
 use crate::types::{Instant, MemoryUsage};
 
 /// A turn copies so many bytes, and the next slice follows after a pause.
-const SLICE: usize = 256 << 10;
-const PAUSE: Duration = Duration::from_millis(2);
+const SLICE_BYTES: usize = 256 << 10;
+const SLICE_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Less is not worth copying the keys.
-const LEAST_EXCESS: usize = 16 << 20;
+const MIN_EXCESS_BYTES: usize = 16 << 20;
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct Memory {
@@ -29,7 +29,7 @@ pub(in crate::engine) struct Memory {
     /// The least by which the process has exceeded the model since the keys were last copied.
     usual_excess: usize,
     /// [`Machine::touched`] when that copy began.
-    touched_then: u64,
+    touched_at_last_copy: u64,
     /// The next key to copy, and when.
     next: Option<(Bytes, Instant)>,
     /// The bytes that may be copied until the next measurement. A view keeps the originals alive, so copies can cost memory.
@@ -49,15 +49,18 @@ impl Memory {
         let is_first = self.usage.replace(usage).is_none();
         self.usual_excess = if is_first { excess } else { self.usual_excess.min(excess) };
         self.allowance = usage.available_bytes.saturating_sub(limit / 32) / 2;
-        let worth = LEAST_EXCESS.min(limit / 16).max(kv.memory_bytes() / 2);
+        let threshold = MIN_EXCESS_BYTES.min(limit / 16).max(kv.memory_bytes() / 2);
         // Copying slows writes, which a process far below its limit need not pay for.
-        let has_grown = excess - self.usual_excess > worth && usage.resident_bytes > limit / 4;
+        let has_grown = excess - self.usual_excess > threshold && usage.resident_bytes > limit / 4;
         let is_wasteful = has_grown || usage.available_bytes < limit / 4;
         // Without changes of keys, the excess is not theirs.
-        if self.next.is_none() && is_wasteful && kv.touched().abs_diff(self.touched_then) > worth as u64 {
+        if self.next.is_none()
+            && is_wasteful
+            && kv.touched().abs_diff(self.touched_at_last_copy) > threshold as u64
+        {
             self.next = Some((Bytes::new(), now));
             self.usual_excess = excess;
-            self.touched_then = kv.touched();
+            self.touched_at_last_copy = kv.touched();
         }
     }
 
@@ -79,9 +82,9 @@ impl Memory {
     #[cold]
     fn copy_slice(&mut self, now: Instant, kv: &mut Machine) {
         if let Some((from, _)) = self.next.take() {
-            let (bytes, next) = kv.relocate(&from, SLICE);
+            let (bytes, next) = kv.relocate(&from, SLICE_BYTES);
             self.allowance = self.allowance.saturating_sub(bytes);
-            self.next = next.map(|key| (key, now + PAUSE));
+            self.next = next.map(|key| (key, now + SLICE_INTERVAL));
         }
     }
 }

@@ -29,17 +29,17 @@ pub(in crate::engine) struct Quota {
     log_bytes: usize,
     peers: SmallMap<NodeId, Reported>,
     /// The least quota of a member, and that member.
-    least: Option<(usize, NodeId)>,
-    /// The membership that `least` is for. `None`: it has to be found again.
-    checked: Option<EntryId>,
+    smallest: Option<(usize, NodeId)>,
+    /// The membership that `smallest` is for. `None`: it has to be found again.
+    computed_for: Option<EntryId>,
 }
 
 #[derive(Clone, Copy, Debug, Hash)]
 enum OwnQuota {
     None,
     /// The choice waits until the node has its data.
-    Open([usize; 3]),
-    Is(usize),
+    Undecided([usize; 3]),
+    Fixed(usize),
 }
 
 /// The limits that a peer has reported.
@@ -56,8 +56,8 @@ struct Reported {
 impl Quota {
     pub(in crate::engine) fn new(limits: &Limits) -> Quota {
         let own = match (limits.state_bytes, limits.default_quotas()) {
-            (Some(quota), _) => OwnQuota::Is(quota),
-            (None, Some(quotas)) => OwnQuota::Open(quotas),
+            (Some(quota), _) => OwnQuota::Fixed(quota),
+            (None, Some(quotas)) => OwnQuota::Undecided(quotas),
             (None, None) => OwnQuota::None,
         };
         Quota {
@@ -65,14 +65,14 @@ impl Quota {
             lowered: None,
             log_bytes: limits.log_bytes,
             peers: SmallMap::new(),
-            least: None,
-            checked: None,
+            smallest: None,
+            computed_for: None,
         }
     }
 
     /// Returns the quota of this node.
     pub(in crate::engine) fn own(&self) -> Option<usize> {
-        if let OwnQuota::Is(quota) = self.own { self.lowered.or(Some(quota)) } else { None }
+        if let OwnQuota::Fixed(quota) = self.own { self.lowered.or(Some(quota)) } else { None }
     }
 
     pub(in crate::engine) fn lowered(&self) -> Option<usize> {
@@ -81,13 +81,13 @@ impl Quota {
 
     /// Lowers the quota of this node, or restores it.
     pub(in crate::engine) fn lower_to(&mut self, bytes: Option<usize>, transport: &mut Transport) {
-        let OwnQuota::Is(quota) = self.own else { return };
+        let OwnQuota::Fixed(quota) = self.own else { return };
         // Half of the quota, and room for the writes in progress.
-        let least = quota / 8 * 5;
-        let lowered = bytes.map(|bytes| bytes.clamp(least, self.lowered.unwrap_or(quota)));
+        let min = quota / 8 * 5;
+        let lowered = bytes.map(|bytes| bytes.clamp(min, self.lowered.unwrap_or(quota)));
         if lowered != self.lowered {
             self.lowered = lowered;
-            self.checked = None;
+            self.computed_for = None;
             transport.send_to_all(|| self.report());
         }
     }
@@ -104,12 +104,12 @@ impl Quota {
 
     /// Returns the quota of the cluster.
     pub(in crate::engine) fn least(&self) -> Option<usize> {
-        self.least.as_ref().map(|(quota, _)| *quota)
+        self.smallest.as_ref().map(|(quota, _)| *quota)
     }
 
     /// Returns `true` until this member has chosen its quota.
     pub(in crate::engine) fn is_open(&self) -> bool {
-        matches!(self.own, OwnQuota::Open(_))
+        matches!(self.own, OwnQuota::Undecided(_))
     }
 
     /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members.
@@ -121,7 +121,7 @@ impl Quota {
         kv: &Machine,
         transport: &mut Transport,
     ) -> Option<Event> {
-        let OwnQuota::Open(quotas @ [default, .., highest]) = self.own else { return None };
+        let OwnQuota::Undecided(quotas @ [default, .., highest]) = self.own else { return None };
         if kv.applied() < raft.recalled().min(raft.log().last().index) {
             return None;
         }
@@ -132,8 +132,8 @@ impl Quota {
         let pairs = kv.pair_bytes().saturating_sub(kv.lock_bytes());
         let allows = |quota: &usize| all <= with_reserve(*quota) && (pairs <= *quota || has_had_quota);
         let quota = quotas.into_iter().find(allows).unwrap_or(highest);
-        self.own = OwnQuota::Is(quota);
-        self.checked = None;
+        self.own = OwnQuota::Fixed(quota);
+        self.computed_for = None;
         transport.send_to_all(|| self.report());
         (quota > default).then_some(Event::QuotaRaised { used, default, quota })
     }
@@ -151,7 +151,7 @@ impl Quota {
         transport: &mut Transport,
     ) {
         self.link_down(peer);
-        if let (OwnQuota::Is(quota), Some(_)) = (self.own, self.lowered) {
+        if let (OwnQuota::Fixed(quota), Some(_)) = (self.own, self.lowered) {
             transport.send_service(
                 peer,
                 Service::Limits { quota: Some(quota as u64), log_bytes: self.log_bytes as u64 },
@@ -163,20 +163,20 @@ impl Quota {
         }
         if let Some(reported) = self.peers.get_mut(peer) {
             reported.ends_at.get_or_insert(now + wait);
-            self.checked = None;
+            self.computed_for = None;
         }
     }
 
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
         if let Some(reported) = self.peers.get_mut(peer) {
             reported.quota = reported.configured.take().unwrap_or(reported.quota);
-            self.checked = None;
+            self.computed_for = None;
         }
     }
 
     /// Returns the peer that lowers the quota of the cluster, if one does, and a description.
     pub(in crate::engine) fn trouble(&self) -> Option<(NodeId, String)> {
-        let (quota, peer) = self.least.as_ref()?;
+        let (quota, peer) = self.smallest.as_ref()?;
         let configured = self.peers.get(peer)?.configured.filter(|configured| configured > quota)?;
         let [from, to] = [configured, *quota].map(|bytes| bytes >> 20);
         Some((
@@ -196,7 +196,7 @@ impl Quota {
                 from.clone(),
                 Reported { quota, configured, log_bytes: size(log_bytes), ends_at: None },
             );
-            self.checked = None;
+            self.computed_for = None;
         }
     }
 
@@ -208,7 +208,7 @@ impl Quota {
             let reported = Reported { quota, configured: None, log_bytes: self.log_bytes, ends_at: None };
             self.peers.entry(member.node_id.clone()).or_insert(reported);
         }
-        self.checked = None;
+        self.computed_for = None;
     }
 
     /// Finds the least quota again if reports or members have changed.
@@ -220,13 +220,13 @@ impl Quota {
         raft: &Raft,
         transport: &Transport,
     ) {
-        if self.checked != Some(raft.configuration().entry()) {
-            self.find_least(own, now, raft, transport);
+        if self.computed_for != Some(raft.configuration().entry()) {
+            self.find_smallest(own, now, raft, transport);
         }
     }
 
     #[cold]
-    fn find_least(&mut self, own: &NodeId, now: Instant, raft: &Raft, transport: &Transport) {
+    fn find_smallest(&mut self, own: &NodeId, now: Instant, raft: &Raft, transport: &Transport) {
         let members = raft.configuration();
         // A linked node may be about to become a member.
         self.peers.retain(|peer, reported| {
@@ -235,10 +235,10 @@ impl Quota {
         });
         let all = self.peers.iter().map(|(peer, reported)| (reported.quota, peer));
         let all = all.chain(self.own().map(|quota| (quota, own)));
-        self.least =
+        self.smallest =
             all.filter(|(_, node)| members.has_name(node)).min().map(|(quota, node)| (quota, node.clone()));
-        let waits = self.peers.values().any(|reported| reported.ends_at.is_some());
-        self.checked = (!waits).then(|| members.entry());
+        let awaits_report = self.peers.values().any(|reported| reported.ends_at.is_some());
+        self.computed_for = (!awaits_report).then(|| members.entry());
     }
 
     /// Returns an error if a leader must not append a write.
@@ -249,7 +249,7 @@ impl Quota {
         raft: &Raft,
         kv: &Machine,
     ) -> Result<(), OverQuota> {
-        let Some((quota, member)) = &self.least else { return Ok(()) };
+        let Some((quota, member)) = &self.smallest else { return Ok(()) };
         let pending = raft.log().untaken_growth();
         // Far from the quota, no key has to be looked up.
         let fits =

@@ -11,9 +11,9 @@ use crate::types::entry::OVERHEAD;
 pub(in crate::engine) fn check_reserve(
     raft: &Raft,
     limits: &Limits,
-    payload: usize,
+    payload_bytes: usize,
 ) -> Result<(), WriteRejection> {
-    let is_log_full = raft.log().bytes() + payload + OVERHEAD > limits.log_bytes;
+    let is_log_full = raft.log().bytes() + payload_bytes + OVERHEAD > limits.log_bytes;
     mutate!(is_log_full, LogUnbounded => false);
     if is_log_full { Err(WriteRejection::LogFull) } else { check_disks(raft) }
 }
@@ -22,10 +22,10 @@ pub(in crate::engine) fn check_reserve(
 pub(in crate::engine) fn check_room(
     raft: &Raft,
     limits: &Limits,
-    payload: usize,
+    payload_bytes: usize,
 ) -> Result<(), WriteRejection> {
     let log = raft.log();
-    let size = payload + OVERHEAD;
+    let size = payload_bytes + OVERHEAD;
     let is_log_full = log.bytes() + size > limits.log_bytes - limits.log_bytes / 64;
     mutate!(is_log_full, LogUnbounded => false);
     // Followers can commit entries faster than the disk of the leader takes them.

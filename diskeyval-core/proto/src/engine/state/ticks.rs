@@ -8,7 +8,7 @@
 //! 3. The count is never far ahead of the time in the state ([`Expiries::most_ahead`]). An outage, or a full disk, lets nothing
 //!    expire all at once when it is over.
 //! 4. A tick expires 4096 keys at most. While more are due, each round has twice the ticks of the round before, up to
-//!    [`MOST_IN_ROUND`]. Writes bring further ticks with them, which expire more keys than the writes can set.
+//!    [`MAX_TICKS_PER_ROUND`]. Writes bring further ticks with them, which expire more keys than the writes can set.
 //! 5. A node that restarts knows only the time in its log. So a leader writes the time when a member links to it, and before it
 //!    stops or hands over.
 
@@ -22,16 +22,16 @@ use crate::raft::Raft;
 use crate::types::{Content, Index, Instant, Term, millis};
 
 /// The shortest time between two rounds of ticks, unless the first round has left keys that were due.
-const PAUSE: Duration = Duration::from_millis(10);
+const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The size of a tick.
-const SIZE: usize = 32;
+const TICK_BYTES: usize = 32;
 
 /// The most ticks of a round. A full one uses up the allowance of a turn (`applying.rs`).
-const MOST_IN_ROUND: usize = 8;
+const MAX_TICKS_PER_ROUND: usize = 8;
 
 /// While keys are due, a tick follows each so many operations of batches.
-const OPERATIONS_FOR_TICK: usize = MOST_AT_ONCE / 4 * 3;
+const OPERATIONS_PER_TICK: usize = MOST_AT_ONCE / 4 * 3;
 
 /// What this node takes for the present time.
 #[derive(Clone, Debug, Default, Hash)]
@@ -40,14 +40,14 @@ pub(in crate::engine) struct ExpiryClock {
     /// The time of the last turn.
     last_turn: Option<Instant>,
     /// The last round of ticks that this node has appended, and the earliest time for the next.
-    round: Round,
-    not_before: Instant,
+    last_round: Round,
+    next_round_at: Instant,
     /// The operations that this leader has appended, and for which no tick has followed.
     operations: usize,
     /// A member has linked since the last pass.
     has_new_link: bool,
     /// A leadership transfer was in progress in the last pass.
-    hands_over: bool,
+    is_transferring_leadership: bool,
 }
 
 /// Ticks that were appended together because something was due.
@@ -62,25 +62,25 @@ struct Round {
 impl ExpiryClock {
     /// Counts the time since the last turn.
     #[inline(always)]
-    pub(in crate::engine) fn advance(&mut self, now: Instant, longest: Duration, expiries: &Expiries) {
-        let since = self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
-        let counted = if since > longest { longest } else { since };
-        mutate!(counted, SleepAges => since);
+    pub(in crate::engine) fn advance(&mut self, now: Instant, max_step: Duration, expiries: &Expiries) {
+        let elapsed = self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
+        let counted = if elapsed > max_step { max_step } else { elapsed };
+        mutate!(counted, SleepAges => elapsed);
         self.reading += counted;
-        let most = Duration::from_millis(expiries.time().saturating_add(expiries.most_ahead()));
-        if self.reading > most {
+        let max_reading = Duration::from_millis(expiries.time().saturating_add(expiries.most_ahead()));
+        if self.reading > max_reading {
             if is(Mutant::OutageAges) {
                 return;
             }
-            self.reading = most;
+            self.reading = max_reading;
         }
     }
 
     /// Follows the time in the state after an entry was applied, or a snapshot. Ignore this leader's own timestamps.
     pub(in crate::engine) fn follow(&mut self, raft: &Raft, kv: &Machine) {
-        let is_news = !raft.is_of_own_term(kv.applied());
-        mutate!(is_news, CountsFromStampToStamp => true, NewLeaderBeginsAtZero => false);
-        if is_news {
+        let is_from_other_leader = !raft.is_of_own_term(kv.applied());
+        mutate!(is_from_other_leader, CountsFromStampToStamp => true, NewLeaderBeginsAtZero => false);
+        if is_from_other_leader {
             self.reading = Duration::from_millis(kv.expiries().time());
         }
     }
@@ -113,7 +113,7 @@ impl ExpiryClock {
     fn tick_for(&self, first: u64, now: Instant, raft: &Raft, kv: &Machine) -> Option<Instant> {
         let expiries = kv.expiries();
         let due = first.min(expiries.time().saturating_add(expiries.most_ahead() / 2));
-        let is_under_way = self.round.term == raft.term() && self.round.last > kv.applied();
+        let is_under_way = self.last_round.term == raft.term() && self.last_round.last > kv.applied();
         let is_ready = !is_under_way && raft.takes_proposals() && self.stamp(raft, kv).is_some();
         if !is_ready {
             return None;
@@ -125,13 +125,13 @@ impl ExpiryClock {
             return Some(now);
         }
         let left = Duration::from_millis(due).saturating_sub(self.reading);
-        Some((now + left).max(self.not_before))
+        Some((now + left).max(self.next_round_at))
     }
 
     /// Returns `true` if something that was due for the last round has not expired.
     fn has_backlog(&self, kv: &Machine) -> bool {
-        let has_backlog =
-            self.round.ticks > 0 && kv.expiries().first().is_some_and(|first| first <= self.round.time);
+        let has_backlog = self.last_round.ticks > 0
+            && kv.expiries().first().is_some_and(|first| first <= self.last_round.time);
         mutate!(has_backlog, OneTickAtATime => false);
         has_backlog
     }
@@ -151,31 +151,32 @@ impl ExpiryClock {
         raft: &mut Raft,
         kv: &Machine,
     ) {
-        if self.operations >= OPERATIONS_FOR_TICK {
+        if self.operations >= OPERATIONS_PER_TICK {
             self.keep_up_with_writes(settings, raft, kv);
         }
         if self.tick_at(now, raft, kv).is_none_or(|at| at > now) {
             return;
         }
-        let ticks = if self.has_backlog(kv) { (2 * self.round.ticks).min(MOST_IN_ROUND) } else { 1 };
+        let ticks =
+            if self.has_backlog(kv) { (2 * self.last_round.ticks).min(MAX_TICKS_PER_ROUND) } else { 1 };
         let mut last_appended = None;
         for _ in 0..ticks {
             let Some(index) = self.append(settings, raft, kv) else { break };
             last_appended = Some(index);
         }
         if let Some(last) = last_appended {
-            self.round = Round { term: raft.term(), last, time: self.time(), ticks };
-            self.not_before = now + PAUSE;
+            self.last_round = Round { term: raft.term(), last, time: self.time(), ticks };
+            self.next_round_at = now + MIN_ROUND_INTERVAL;
         } else {
             // Nothing expires until there is room.
-            self.round.ticks = 0;
-            self.not_before = now + settings.heartbeat;
+            self.last_round.ticks = 0;
+            self.next_round_at = now + settings.heartbeat;
         }
     }
 
     fn keep_up_with_writes(&mut self, settings: &EngineSettings, raft: &mut Raft, kv: &Machine) {
-        let ticks = self.operations / OPERATIONS_FOR_TICK;
-        self.operations %= OPERATIONS_FOR_TICK;
+        let ticks = self.operations / OPERATIONS_PER_TICK;
+        self.operations %= OPERATIONS_PER_TICK;
         let is_due = kv.expiries().first().is_some_and(|first| first <= self.time());
         if is_due && raft.takes_proposals() {
             if is(Mutant::OneTickAtATime) {
@@ -200,10 +201,12 @@ impl ExpiryClock {
         raft: &mut Raft,
         kv: &Machine,
     ) {
-        let handed_over = core::mem::replace(&mut self.hands_over, raft.is_handing_over());
+        let was_transferring_leadership =
+            core::mem::replace(&mut self.is_transferring_leadership, raft.is_handing_over());
         let has_new_link = core::mem::take(&mut self.has_new_link);
         // Each tick delays a transfer by a round trip, so a transfer gets only one.
-        let is_needed = if self.hands_over { !handed_over } else { has_new_link };
+        let is_needed =
+            if self.is_transferring_leadership { !was_transferring_leadership } else { has_new_link };
         if is_needed {
             self.write_time(settings, raft, kv);
         }
@@ -211,19 +214,19 @@ impl ExpiryClock {
 
     /// Appends a tick if this node leads, something expires, and the time in the state is not the present one.
     pub(in crate::engine) fn write_time(&mut self, settings: &EngineSettings, raft: &mut Raft, kv: &Machine) {
-        let written = kv.expiries().time().max(self.round.time);
+        let written = kv.expiries().time().max(self.last_round.time);
         if kv.expiries().first().is_some()
-            && self.time() >= written.saturating_add(millis(PAUSE))
+            && self.time() >= written.saturating_add(millis(MIN_ROUND_INTERVAL))
             && let Some(last) = self.append(settings, raft, kv)
         {
-            self.round = Round { term: raft.term(), last, time: self.time(), ticks: 1 };
+            self.last_round = Round { term: raft.term(), last, time: self.time(), ticks: 1 };
         }
     }
 
     /// Appends a tick, if this node leads and has room.
     fn append(&self, settings: &EngineSettings, raft: &mut Raft, kv: &Machine) -> Option<Index> {
         let time = self.stamp(raft, kv)?;
-        check_reserve(raft, &settings.limits, SIZE).ok()?;
+        check_reserve(raft, &settings.limits, TICK_BYTES).ok()?;
         raft.propose_tick(time).ok()
     }
 }
