@@ -1,4 +1,5 @@
-//! Runs a cluster whose replicas find each other by discovery: founds it, keeps its roles filled, and says what it does.
+//! Runs a cluster whose replicas find each other by discovery: founds (bootstraps) it, keeps enough voters and learners, and
+//! reports its decisions. A replica resolves the discovery name, and *probes* each address to learn which replica runs there.
 //!
 //! The rules are in `fleet/`. This part collects their facts, and carries their steps out.
 
@@ -32,11 +33,13 @@ use crate::types::{
 pub use ending::HANDOVER_LIMIT;
 use members::{Observations, Outlook};
 
-/// For so many intervals, a replica relies on a member that it has found, or on a founder that has probed it.
+/// Probe intervals for which a replica relies on a member that it has found, or on a founder that has probed
+/// it.
 const TRUST_INTERVALS: u32 = 3;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Autopilot {
+    /// The options of discovery. `None` with fixed members.
     pub(super) discovery: Option<Discovery>,
     /// All options of a replica, for its reset.
     pub(super) settings: Option<Box<Settings>>,
@@ -44,22 +47,26 @@ pub(super) struct Autopilot {
     founding_grace: Duration,
     /// When the next check is due. `None`: there is nothing to check, without discovery.
     pub(super) check_at: Option<Instant>,
-    /// The name is one literal address.
+    /// The discovery name is a single IP address.
     pub(super) is_one_address: bool,
+    /// What this node has seen of the members while it leads.
     observations: Observations,
-    /// What members have said about themselves, and when.
+    /// What each member has reported about itself, and when.
     introductions: SmallMap<NodeId, (Introduction, Instant)>,
-    /// The hosts of those replicas. A name stays while its member is silent, which is when people need it.
+    /// The host names of the members in `introductions`. A name stays while its member is silent, which is
+    /// when people need it.
     host_names: SmallMap<NodeId, String>,
-    /// The linked members that are ending.
+    /// The linked members that have announced that they stop or leave.
     departures: SmallMap<NodeId, Notice>,
+    /// The progress of possible successors, tracked while a member ends.
     catch_ups: CatchUps,
-    /// The disk operations of this node up to the last check.
+    /// The number of this node's disk operations at the last check.
     disk_ops: u64,
     /// Since when the program is asked to release its locks. That wait is a part of the time for the handover.
     pub(super) ending_since: Option<Instant>,
     /// This node has been a voter, or linked to all voters. Until then, a rollout must not go on.
     pub(super) has_settled: bool,
+    /// The obstacles that were last reported, so that only new ones cause an event.
     obstacles: Vec<String>,
 }
 
@@ -86,12 +93,13 @@ impl Autopilot {
     }
 }
 
-/// Returns `true` if the data of this node goes with it.
+/// Returns `true` if the data of this node disappears when its process ends.
 fn is_temporary(node: Facts<'_>) -> bool {
     node.transport.replicas().is_some_and(|replicas| replicas.placement.is_temporary)
 }
 
-/// Returns the profile of a replica that has introduced itself so long ago. One of an earlier release lasts as long as this node.
+/// Returns the profile of a replica whose introduction is `age` old. A replica of an earlier release reports
+/// no placement, and counts as temporary if this node is.
 fn profile(node: Facts<'_>, introduction: &Introduction, age: Duration) -> Profile {
     let placement = introduction.placement.as_ref();
     Profile {
@@ -105,7 +113,7 @@ fn profile(node: Facts<'_>, introduction: &Introduction, age: Duration) -> Profi
 }
 
 impl Autopilot {
-    /// Begins the next change of the members, and sets the probes.
+    /// Begins the next membership change if this node leads, and sets how often and where to probe.
     pub(super) fn steer(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         self.check_settled(node, observer);
         let waits_for_disk = observer.disk_obstacle(node.facts()).is_some();
@@ -124,11 +132,13 @@ impl Autopilot {
         }
     }
 
+    /// Schedules the next check, unless there is nothing to check.
     pub(super) fn schedule_check(&mut self, at: Instant, phase: &Phase) {
         let is_needed = self.discovery.is_some() || !self.departures.is_empty() || phase.handover().is_some();
         self.check_at = is_needed.then_some(at);
     }
 
+    /// Collects the facts that decide whether this replica founds a cluster.
     fn founding<'n>(&self, node: Facts<'n>) -> Option<Founding<'n>> {
         Some(Founding {
             id: &node.own.id,
@@ -172,13 +182,15 @@ impl Autopilot {
         }
     }
 
-    /// Returns `true` if this replica has only heard of a cluster, and would not know of it after a restart.
+    /// Returns `true` if this replica has only met a cluster through probes, and would not know of it after a restart.
     fn may_forget_cluster(&self, node: Facts<'_>, observer: &Observer) -> bool {
         node.settings.storage == StorageKind::Memory
             && node.raft.log().genesis().is_none()
             && !observer.is_active()
     }
 
+    /// Records durably that this replica has met a cluster, so that it founds no other. A replica that may
+    /// forget the cluster does so once the cluster has vanished.
     fn remember_or_forget_cluster(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         let may_forget = self.may_forget_cluster(node.facts(), observer);
         let Some(replicas) = node.transport.replicas_mut().filter(|replicas| replicas.met.is_some()) else {
@@ -211,7 +223,8 @@ impl Autopilot {
             .answered()
             .filter(|(_, replica)| replica.said.cluster().is_some() && replica.id != node.own.id);
         let (member, answer) = members.next().unzip();
-        // Mostly it is admitted or served within moments. Dozens of replicas may have started with it.
+        // A replica that has just found a member is usually admitted or served within moments. Dozens of
+        // replicas may have started with it, so it does not probe more meanwhile.
         let has_just_found = answer
             .is_some_and(|replica| node.now.since(replica.since) < replicas.interval() * TRUST_INTERVALS);
         let has_yielded =
@@ -347,6 +360,7 @@ impl Autopilot {
         self.profile_of(node, id)?.machine
     }
 
+    /// Sets `has_settled` once this node is a voter, or has seen all voters running.
     fn check_settled(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         if !self.has_settled
             && let Some(discovery) = &self.discovery

@@ -1,14 +1,16 @@
-//! Observers: replicas for which the cluster has no place. The log has room for seven learners, and a service may have many more replicas.
+//! Observers: replicas for which the cluster has no free slot. A membership has at most seven learners, and a service may have
+//! many more replicas.
 //!
-//! An observer is a learner outside the configuration. It connects to one member, as a client does, stores the committed entries
-//! that the member sends, and applies them like every node. No vote or commit rests on it.
+//! An observer is a learner outside the configuration. It connects to one member, as a client does. That member sends it the
+//! *feed*: the committed entries, which the observer stores and applies like every node. No vote or commit rests on it.
 //!
-//! 1. In a full cluster, a replica that no leader calls asks a member for the feed. The feed ends when the replica is a member and
-//!    has a leader.
+//! 1. If all learner slots are taken, a replica that no leader contacts asks a member for the feed. The feed ends when the
+//!    replica is a member and has a leader.
 //! 2. Once its log says that it is no member, its requests go through that member, in a client session. They go to the
 //!    leader again when the feed ends (`requests/observers.rs`).
-//! 3. A replica without a place has promised nothing. So it resets by itself if its files are damaged, or if its cluster is gone and
-//!    the name leads to a recovered or restored one. Beside a newly founded cluster, it may have the last copy of the data.
+//! 3. A replica that is no member has promised nothing. So it resets by itself if its files are damaged, or if its cluster is gone
+//!    and the discovery name leads to a recovered or restored one. It does not reset for a newly founded cluster, since it may
+//!    have the last copy of the data.
 
 mod backlog;
 mod feeds;
@@ -33,25 +35,28 @@ use crate::types::{
 pub(super) use feeds::Feeds;
 use subscription::{Subscriber, Subscription};
 
-/// The dials of an observer have numbers above this one, and those of the transport below.
+/// The ids of an observer's dials begin here. The transport uses the ids below.
 const FIRST_DIAL_ID: u64 = 1 << 63;
 
-/// The session of an observer lives for so long after its last write.
+/// How long the session of an observer lives after its last write.
 const SESSION_TTL: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Observer {
-    /// Set while this replica asks a member for the log, since no leader calls it.
+    /// Set while this replica asks a member for the log, since no leader contacts it.
     active: Option<Box<Observing>>,
 }
 
 #[derive(Clone, Debug, Hash)]
 struct Observing {
+    /// The connection to the member, and what has arrived on it.
     feed: Subscription,
-    /// Set while requests go through the member: how many writes of the node had ended as unknown before.
+    /// Set while requests go through the member: the number of this node's writes that had ended as unknown
+    /// before that began.
     unknown_writes_before: Option<u64>,
-    /// Since when no member serves this replica, while one of another cluster answers.
+    /// Since when no member serves this replica, while a member of another cluster answers probes.
     unserved_since: Option<Instant>,
+    /// Set when the status that an inquiry has fetched shows that this replica has to reset.
     must_reset: bool,
 }
 
@@ -63,6 +68,7 @@ impl Observer {
         if observing.unknown_writes_before.is_some() { Some(&observing.feed.uplink) } else { None }
     }
 
+    /// Returns `true` while this replica has a feed, or asks for one.
     #[inline]
     pub(super) fn is_active(&self) -> bool {
         self.active.is_some()
@@ -75,10 +81,12 @@ impl Observer {
         self.active.as_ref()?.feed.leader(node.now, node.settings.election_timeout)
     }
 
+    /// Returns the last status that the observer's member has sent.
     pub(super) fn status_of_member(&self) -> Option<Status> {
         self.active.as_ref()?.feed.status_of_member()
     }
 
+    /// Returns the active subscription, and the parts of the node that it uses.
     fn subscription<'n>(&mut self, node: &'n mut Parts<'_>) -> Option<(&mut Subscription, Subscriber<'n>)> {
         let subscriber = Subscriber {
             now: node.now,
@@ -92,7 +100,8 @@ impl Observer {
         Some((&mut self.active.as_mut()?.feed, subscriber))
     }
 
-    /// Begins the feed if this replica needs one, and looks after its members.
+    /// Begins the feed if this replica needs one, and updates the addresses of the members that it may
+    /// connect to.
     pub(super) fn check_observing(&mut self, node: &mut Parts<'_>, may_begin: bool) {
         node.requests.check_former_session(&node.state.kv);
         node.requests.narrow_window(node.facts().belonging() != Belonging::Member || self.active.is_some());
@@ -117,6 +126,8 @@ impl Observer {
         node.transport.redirect_clients(redirect_to);
     }
 
+    /// Begins to connect to a member of a cluster. An *inquiry* fetches only the status, to decide about a
+    /// reset.
     fn subscribe(&mut self, node: &mut Parts<'_>, cluster: ClusterId, is_inquiry: bool) {
         let first_dial = FIRST_DIAL_ID + node.transport.reserve_dials();
         let mut uplink = Uplink::new(Vec::new(), first_dial, SESSION_TTL, node.transport.fork_prng())
@@ -131,7 +142,8 @@ impl Observer {
         }));
     }
 
-    /// Turns to another cluster under the name once no member of the observed one answers, and back if one does.
+    /// Turns to another cluster under the discovery name once no member of the observed cluster answers, and
+    /// turns back if one does.
     fn check_cluster(&mut self, node: &mut Parts<'_>) {
         let is_outside = node.facts().belonging() == Belonging::Outside;
         let transport = &*node.transport;
@@ -170,8 +182,7 @@ impl Observer {
         }
     }
 
-    /// Returns the full cluster of a replica that no leader calls. A member with links would hear of its removal, unless its peers
-    /// were removed with it. Then probes find members that its log lacks.
+    /// Returns the cluster to observe, if no learner slot is free and no leader contacts this replica.
     fn cluster_to_observe(&self, node: Facts<'_>) -> Option<ClusterId> {
         let replicas = node.transport.replicas()?;
         let own_cluster = node.transport.own_probe().cluster();
@@ -207,7 +218,7 @@ impl Observer {
                 && node.transport.is_meant(*cluster)
         };
         let by_probe = node.transport.found_members().find(is_full).map(|(.., cluster)| cluster);
-        // A learner that has given its place to another replica need not wait for a probe.
+        // A learner that has given its slot to another replica need not wait for a probe.
         let was_full = node.members().is_some_and(|members| members.learners.len() + 1 >= MAX_LEARNERS);
         let by_log = if was_full && node.belonging() == Belonging::Outside { own_cluster } else { None };
         let cluster = by_probe.or(by_log);
@@ -226,6 +237,7 @@ impl Observer {
         }
     }
 
+    /// Returns `true` if this replica has to discard its data and start with a new incarnation.
     #[inline]
     pub(super) fn must_reset(&self, node: Facts<'_>) -> bool {
         self.active.as_ref().is_some_and(|observing| observing.must_reset)
@@ -239,7 +251,7 @@ impl Observer {
         node.requests.leave_cluster();
     }
 
-    /// Ends the feed, and the writes that were sent through it.
+    /// Ends the feed, and gives up the session of the writes that were sent through it.
     pub(super) fn abandon_feed(&mut self, node: &mut Parts<'_>) {
         if self.uplink().is_some() {
             node.requests.set_route(None);
@@ -251,6 +263,7 @@ impl Observer {
         }
     }
 
+    /// Ends the session with the member, and closes the connection.
     pub(super) fn end_feed(&mut self, node: &mut Parts<'_>, why: &CloseReason) {
         let Some(mut observing) = self.active.take() else { return };
         let uplink = &mut observing.feed.uplink;
@@ -259,11 +272,12 @@ impl Observer {
         node.effects.append(&mut uplink.effects);
         node.transport.redirect_clients(None);
         node.transport.set_outside(false);
-        // Nothing would end a lowered quota of which this node has only heard.
+        // Nothing would end a lowered quota that this node knows only through its member.
         node.state.quota.take_over(&[], &node.own.id);
     }
 
-    /// Returns `true` if an input concerns a connection of the observer.
+    /// Returns `true` if an input concerns a connection of the observer. First ends the feed if the log now
+    /// belongs to another cluster.
     #[cold]
     pub(super) fn owns(&mut self, node: &mut Parts<'_>, input: &Input) -> bool {
         // Before it has a log, a replica follows any leader that admits it.
@@ -287,17 +301,18 @@ impl Observer {
         }
     }
 
-    /// Takes such an input. Returns the connection if messages may have arrived on it.
+    /// Handles an input that the observer [owns](Self::owns). Returns the connection if messages may have
+    /// arrived on it.
     pub(super) fn take_input(&mut self, node: &mut Parts<'_>, input: Input) -> Option<ConnId> {
         self.subscription(node).and_then(|(feed, mut subscriber)| feed.take_input(input, &mut subscriber))
     }
 
-    /// Takes the messages that have arrived, up to a complete snapshot, which is returned.
+    /// Handles the messages that have arrived, up to a complete snapshot, which is returned.
     pub(super) fn receive(&mut self, node: &mut Parts<'_>, conn: ConnId) -> Option<Snapshot> {
         self.subscription(node).and_then(|(feed, mut subscriber)| feed.receive(conn, &mut subscriber))
     }
 
-    /// Runs the feed, and chooses the way of the requests.
+    /// Runs the feed, and decides whether requests go through the member or to the leader.
     #[cold]
     pub(super) fn follow_member(&mut self, node: &mut Parts<'_>) {
         let Some((feed, mut subscriber)) = self.subscription(node) else { return };
@@ -356,6 +371,7 @@ impl Observer {
         })
     }
 
+    /// Advances the clocks of the observer at the start of a turn.
     #[cold]
     pub(super) fn wake(&mut self, node: &mut Parts<'_>) {
         // Without heartbeats, turns are further apart.
@@ -380,6 +396,7 @@ impl Observer {
         }
     }
 
+    /// Returns when the observer needs its next turn.
     #[cold]
     pub(super) fn deadline(&self, node: Facts<'_>) -> Option<Deadline> {
         if self.feed_can_advance(node) || self.must_reset(node) {
@@ -420,8 +437,9 @@ impl Observer {
         self.disk_obstacle(node).or(Some(why))
     }
 
-    /// Returns the voters that a new observer has not seen running yet; `None` until it has stored the log. The links of its member
-    /// would not do: that to a machine that has just vanished is still up.
+    /// Returns the voters that a new observer has not seen running yet; `None` until it has stored the log,
+    /// and the cluster has the `wanted` number of voters. The links of its member are no evidence: a link to
+    /// a machine that has just vanished is still up.
     pub(super) fn unseen_voters<'n>(&self, node: Facts<'n>, wanted: usize) -> Option<Vec<&'n Seat>> {
         if !self.active.as_ref()?.feed.is_stored(node.raft) {
             return None;

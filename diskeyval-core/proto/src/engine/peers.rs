@@ -1,4 +1,4 @@
-//! What members tell each other and measure of each other, besides consensus.
+//! What members report to each other and measure of each other, besides consensus.
 
 pub(super) mod announced;
 pub(super) mod peer_facts;

@@ -34,17 +34,20 @@ struct OpenJournal {
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct State {
+    /// The replicated state machine.
     pub(super) kv: Machine,
-    /// What this node takes for the present time.
+    /// This node's estimate of the time by which keys expire.
     pub(super) clock: ExpiryClock,
     pub(super) watches: Watches,
+    /// The revision at which each waiting lock holder got its lock.
     pub(super) handovers: crate::kv::Handovers,
-    /// Kept while there is a reader.
+    /// Set by the first read of the journal, and kept until a request ends it.
     journal: Option<Box<OpenJournal>>,
+    /// The size limit of the journal.
     journal_bytes: usize,
     pub(super) quota: Quota,
     pub(super) memory: Memory,
-    /// The most bytes of the updates of one entry that stay in a history too small for them.
+    /// The maximum bytes of updates of one entry that stay in a history that is too small for them.
     max_update_bytes: usize,
 }
 
@@ -63,7 +66,7 @@ impl State {
         }
     }
 
-    /// Returns all keys, with what this node takes for the present time.
+    /// Returns a view of all keys, at this node's estimate of the present time.
     pub(super) fn view(&self) -> View {
         let mut view = self.kv.view_at(self.clock.time());
         view.usage.quota = self.quota.least().unwrap_or(0);
@@ -97,7 +100,8 @@ impl State {
         applied
     }
 
-    /// Lets a request wait for the next page of the journal, or ends the journal. A request before it gets an empty page.
+    /// Lets a request wait for the next page of the journal, or ends the journal if `scope` is `None`. A
+    /// request that was waiting gets an empty page.
     pub(super) fn read_journal(
         &mut self,
         ticket: Asker,
@@ -123,6 +127,7 @@ impl State {
         self.journal = Some(Box::new(OpenJournal { journal, reader: Some((ticket, deadline)) }));
     }
 
+    /// Answers the reader of the journal if there is a page, or if its time is over.
     #[cold]
     fn answer_journal(&mut self, now: Instant, requests: &mut PendingRequests) {
         let Some(OpenJournal { journal, reader }) = self.journal.as_deref_mut() else { return };
@@ -175,7 +180,7 @@ impl State {
         }
     }
 
-    /// Gives a gap to the watches that are ahead of the cluster.
+    /// Reports a gap to the watches that are ahead of the cluster.
     #[cold]
     pub(super) fn end_position_check(&mut self, answer: &Answer, requests: &mut PendingRequests) {
         let latest = if let Answer::Viewed(Ok(view)) = answer { Some(view.revision()) } else { None };

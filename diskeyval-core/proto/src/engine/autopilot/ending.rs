@@ -1,4 +1,7 @@
 //! Collects the facts for `fleet/handover.rs`, and carries its steps out: at a node that ends, and at its leader.
+//!
+//! In a *handover*, a member that stops or leaves sends a *notice* to the other members, and waits while the leader passes its
+//! vote to another replica, its *successor*.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -125,6 +128,7 @@ impl Autopilot {
             && voters.can_spare(departure, is_temporary)
     }
 
+    /// Collects the facts that decide the next step of this node's handover.
     fn situation(&self, node: Facts<'_>, observer: &Observer, ending: &Ending) -> Situation {
         // Nothing else keeps an observer running until its last writes are answered.
         let is_busy =
@@ -194,6 +198,7 @@ impl Autopilot {
         false
     }
 
+    /// Returns the notice of a member, which may be this node, if it is ending.
     pub(in crate::engine) fn notice_of(&self, node: Facts<'_>, id: &NodeId) -> Option<Notice> {
         if *id == node.own.id {
             node.phase.handover()?.handover.notice
@@ -221,6 +226,7 @@ impl Autopilot {
         }
     }
 
+    /// Records the notice of a peer that stops or leaves.
     pub(in crate::engine) fn peer_is_ending(&mut self, node: &mut Parts<'_>, peer: &NodeId, leaves: bool) {
         let departure = if leaves { Departure::Leave } else { Departure::End };
         self.departures.entry(peer.clone()).or_insert(Notice {
@@ -247,12 +253,15 @@ impl Autopilot {
         }
     }
 
+    /// Records a peer's report that it has waited too long for a successor, or will soon be killed.
     pub(in crate::engine) fn peer_is_overdue(&mut self, peer: &NodeId) {
         if let Some(notice) = self.departures.get_mut(peer) {
             notice.is_overdue = true;
         }
     }
 
+    /// Handles `Service::Progress`. From the leader, it prolongs this node's handover. From a follower, it
+    /// reports that the follower stores a snapshot.
     pub(in crate::engine) fn note_progress(&mut self, node: &mut Parts<'_>, from: &NodeId) {
         if node.raft.leader() != Some(from) {
             node.raft.note_report(from);
@@ -261,7 +270,9 @@ impl Autopilot {
         }
     }
 
-    /// While members end: a successor reports to its leader that it stores a snapshot, and a leader reports all progress to them.
+    /// Sends `Service::Progress`: a follower to its leader while it stores a snapshot, and a leader to the
+    /// members that end while a successor catches up. `disk_ops` is the total number of this node's disk
+    /// operations.
     pub(in crate::engine) fn report_progress(&mut self, node: &mut Parts<'_>, disk_ops: u64) {
         let has_written = self.disk_ops != disk_ops;
         self.disk_ops = disk_ops;

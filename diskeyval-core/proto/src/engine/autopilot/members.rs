@@ -16,38 +16,46 @@ use crate::small::SmallMap;
 use crate::transport::Service;
 use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, Term};
 
-/// No request of the program has this number, so nobody gets the result of a change that the leader has chosen.
+/// The requester of the changes that the leader chooses itself. No request of the program has this number, so
+/// nobody gets the result.
 const OWN_CHANGE: Requester = Requester::Own(u64::MAX);
 
-/// A member that has answered within so many times the patience of the leader may soon be a successor.
+/// A member may soon be a successor if it has been silent for less than this multiple of the leader's
+/// adaptive election timeout (its *patience*).
 const NEAR_FACTOR: u32 = 4;
 
 /// What a leader has seen in its term.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Observations {
     term: Term,
+    /// When this leader made its first observation of the term.
     began_at: Instant,
     members: SmallMap<NodeId, Liveness>,
-    /// The log entry of the latest membership, and since when this leader has seen it.
+    /// The log entry of the latest membership.
     membership_entry: EntryId,
+    /// When this leader first saw `membership_entry`.
     membership_since: Instant,
 }
 
 /// The signs of life of a member. They count from the election of this leader, or from the admission of the member.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Liveness {
+    /// When the member last answered.
     last_contact: Instant,
-    /// When it last could have voted.
+    /// When the member last could have voted.
     ready_at: Option<Instant>,
-    /// When it last had room, and had either stored something or nothing to store.
+    /// When the member last had room, and had either stored something or nothing to store. It also advances
+    /// while the member has no link.
     worked_at: Instant,
-    /// What it has stored of the log, and of a snapshot.
+    /// The last entry that the member has stored, and the snapshot that it receives with the bytes so far.
     stored: (Index, Option<(EntryId, u64)>),
 }
 
 /// What a node cannot mend, and what it needs of its probes.
 pub(super) struct Outlook {
+    /// The problems that need an operator.
     pub(super) obstacles: Vec<String>,
+    /// How often to probe, and which addresses.
     pub(super) pace: Pace,
     /// The addresses that matter now.
     pub(super) focus: Vec<Address>,
@@ -88,6 +96,7 @@ impl Autopilot {
         })
     }
 
+    /// Collects the facts from which the next membership change is chosen.
     fn roles(&self, node: Facts<'_>, members: &Membership) -> Roles {
         let discovery = self.discovery.as_ref();
         let replace_after = discovery.map_or(Duration::MAX, |discovery| discovery.replace_after);
@@ -102,6 +111,7 @@ impl Autopilot {
         }
     }
 
+    /// Updates the signs of life of all members. A new term starts without any.
     fn update_liveness(&mut self, node: &mut Parts<'_>, members: &Membership) {
         let now = node.now;
         let observations = &mut self.observations;
@@ -145,6 +155,7 @@ impl Autopilot {
         }
     }
 
+    /// Returns the health and the profile of a member. `replace_after` is how long it may be silent or unfit.
     fn observe(
         &self,
         node: Facts<'_>,
@@ -188,9 +199,9 @@ impl Autopilot {
         let notice = self.notice_of(node, &id);
         let departure = notice.map(|notice| notice.departure);
         let is_overdue = notice.is_some_and(|notice| notice.is_overdue);
+        // A replica of a release before `Service::Overdue` would lose its leases with its learner slot.
         let keeps_place = (1..Service::Overdue.version()).contains(&node.transport.version_of(&id));
-        // A replica of a release before `Service::Overdue` announces `End` only if its directory lasts.
-        // Otherwise it leaves.
+        // Such a replica announces `End` only if its directory is persistent. Otherwise it leaves.
         if keeps_place && departure == Some(Departure::End) {
             profile.is_temporary = false;
         }
@@ -220,6 +231,7 @@ impl Autopilot {
         }
     }
 
+    /// Returns `true` if two processes answer probes with this id, so that one is a clone.
     fn is_duplicate(&self, node: Facts<'_>, id: &NodeId) -> bool {
         let is_duplicate =
             node.transport.replicas().is_some_and(|replicas| replicas.duplicate_of(id).is_some());

@@ -15,6 +15,7 @@ use crate::io::{Effect, Event};
 use crate::types::{Address, DiscoveryStatus, Standing};
 
 impl Autopilot {
+    /// Adds this node's own obstacles to `obstacles`, and emits an event for each one that is new.
     pub(super) fn report_obstacles(
         &mut self,
         node: &mut Parts<'_>,
@@ -34,6 +35,7 @@ impl Autopilot {
         self.obstacles = obstacles;
     }
 
+    /// Returns the problems that discovery shows: its own trouble, mismatched replicas, and duplicate ids.
     fn obstacles_of_a_member(&self, node: Facts<'_>, replicas: &Replicas) -> Vec<String> {
         let own = node.transport.own_probe();
         let mut obstacles: Vec<String> = replicas.trouble.iter().cloned().collect();
@@ -88,6 +90,7 @@ impl Autopilot {
         Some(Standing::Waiting(why))
     }
 
+    /// Returns the part of the status about discovery; `None` with fixed members.
     pub(in crate::engine) fn discovery_status(
         &self,
         node: Facts<'_>,

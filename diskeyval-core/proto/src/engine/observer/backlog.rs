@@ -18,6 +18,7 @@ pub(super) struct Backlog {
     entries: VecDeque<Entry>,
     /// Other messages, each with the entry that must be applied first.
     messages: VecDeque<(Index, ClientMessage)>,
+    /// The total size of `entries` and `messages`.
     bytes: usize,
     /// The snapshot that is arriving.
     snapshot: Option<Box<Decoder>>,
@@ -28,6 +29,7 @@ fn message_size(message: &ClientMessage) -> usize {
 }
 
 impl Backlog {
+    /// Returns an empty backlog for a feed that begins after the entry `received`.
     pub(super) fn after(received: Index) -> Backlog {
         Backlog { received, ..Backlog::default() }
     }
@@ -45,6 +47,7 @@ impl Backlog {
         self.entries.is_empty() && self.received > raft.commit()
     }
 
+    /// Queues entries that begin at index `first`. Fails unless they continue the queued entries.
     pub(super) fn push_entries(&mut self, first: Index, entries: Vec<Entry>) -> Result<(), CloseReason> {
         let is_valid_index = (Index(1)..=Index::MAX_KEPT).contains(&first);
         let breaks_sequence = self.has_entries() && first != self.received.next();
@@ -95,6 +98,7 @@ impl Backlog {
         self.snapshot = None;
     }
 
+    /// Returns `true` if the log has room for the next queued entry.
     pub(super) fn can_store(&self, raft: &Raft) -> bool {
         self.entries.front().is_some_and(|entry| raft.has_room_for(entry))
     }
@@ -108,6 +112,7 @@ impl Backlog {
         Ok(())
     }
 
+    /// Returns `true` if there is a next message, and the entries before it are applied.
     pub(super) fn has_message(&self, applied: Index) -> bool {
         let Some((needed, _)) = self.messages.front() else { return false };
         let is_ready = *needed <= applied;

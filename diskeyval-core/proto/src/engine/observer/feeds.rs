@@ -1,4 +1,5 @@
-//! What a member sends to its observers: the entries that it has applied, or its state if the log no longer has them.
+//! The member's side of observing. A *feed* is what a member sends to one of its observers: the entries that it has applied,
+//! or a snapshot if its log no longer has them.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -22,12 +23,15 @@ const CHUNK_BYTES: usize = 256 << 10;
 pub(in crate::engine) struct Feeds {
     /// The snapshots that are on their way to observers.
     snapshots: BTreeMap<ConnId, Encoder>,
+    /// Limits the bytes of snapshots that one turn encodes.
     pub(in crate::engine) allowance: Allowance,
-    /// The observer that has got the last chunk of those, and the number of all chunks.
+    /// The observer that got the last snapshot chunk. The next turn begins after it.
     last_served: Option<ConnId>,
+    /// The total number of snapshot chunks sent to observers.
     pub(in crate::engine) chunks: u64,
-    /// When this member last knew a leader, and when it last kept up with one.
+    /// When this member last knew a leader.
     had_leader_at: Option<Instant>,
+    /// When this member last kept up with a leader.
     kept_up_at: Option<Instant>,
 }
 
@@ -44,8 +48,9 @@ impl Feeds {
         }
     }
 
-    /// Returns `true` if this member is fit to serve observers. `is_lagging` is what its leader says; `None` without one. A failover ends
-    /// within the time limits, and so does a lag that one report of the leader shows.
+    /// Records the state of this member, and returns `true` if it is fit to serve observers. `is_lagging` is
+    /// what its leader reports; `None` without a leader. The time limits outlast a failover, and a lag that
+    /// only one report shows.
     pub(in crate::engine) fn is_fit(
         &mut self,
         is_lagging: Option<bool>,
@@ -65,7 +70,8 @@ impl Feeds {
             && is_within(self.kept_up_at, election_timeout * 2 + LAG_INTERVAL)
     }
 
-    /// Returns what follows an entry, up to the last one that this node has applied.
+    /// Returns what to send to an observer that has the log up to `after`: the next applied entries, or a
+    /// snapshot, which this call begins.
     fn next_after(
         &mut self,
         conn: ConnId,
@@ -76,7 +82,7 @@ impl Feeds {
     ) -> Option<Queued> {
         let missing = kv.applied().0.checked_sub(after.0).filter(|missing| *missing > 0)?;
         if after == Index(0) || after < raft.log().base().index {
-            // A state that this node has installed meanwhile takes the place of the rest. The observer finds the mix malformed.
+            // A state that this node has installed meanwhile replaces the rest. The observer finds the mix malformed.
             let encoder = Encoder::new(frozen.share(raft, kv)?);
             let last = encoder.last().index;
             self.snapshots.insert(conn, encoder);
@@ -106,6 +112,7 @@ impl Feeds {
         Some((bytes, done))
     }
 
+    /// Drops the snapshot transfer on a connection, if there is one.
     pub(in crate::engine) fn forget(&mut self, conn: ConnId) {
         self.snapshots.remove(&conn);
     }

@@ -1,4 +1,5 @@
-//! The side of an observer of its connection: it moves what the member sends into the log, and passes answers on in their order.
+//! The observer's side of its connection to a member. It moves the *feed*, the committed entries and snapshots that the member
+//! sends, into the log, and passes answers on in their order.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -25,29 +26,35 @@ const ANSWER_TIMEOUT_MS: u64 = 2000;
 /// How often the member is asked for its status.
 const STATUS_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The numbers of questions that no read has: that for the status, and the linearizable read before it in an inquiry.
+/// The id of the question for the status. No read has this id.
 const STATUS_QUESTION: u64 = 0;
+/// The id of the linearizable read that precedes the question for the status in an inquiry. No other read has
+/// this id.
 const READ_BEFORE_STATUS_QUESTION: u64 = u64::MAX;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Subscription {
+    /// The observed cluster.
     pub(super) cluster: ClusterId,
+    /// The client connection to a member of that cluster.
     pub(super) uplink: Uplink,
-    /// The node wants no entries, only a current status, to decide about its reset.
+    /// This is an *inquiry*: the node wants no entries, only a current status, to decide about its reset.
     pub(super) is_inquiry: bool,
     backlog: Backlog,
     /// The entry after which the feed was last requested.
     requested_after: Index,
-    /// The uncommitted end of the log differs from that of a member, or is longer.
+    /// The uncommitted end of this node's log differs from the log of a member, or is longer.
     has_conflicting_tail: bool,
     /// The receipt for the log as it was when it had caught up with the present member.
     caught_up: Option<Receipt>,
-    /// The leader as a member has named it, and when the log last was current.
+    /// The leader and the term that a member has last named, and when the log last was current.
     leader: Option<(Option<NodeId>, Term, Instant)>,
-    /// The last status of a member, and when the next one is requested.
+    /// The last status that a member has sent.
     status: Option<ClientReply>,
+    /// When the status is next requested.
     next_status_at: Instant,
-    /// What the member knows of this replica. `None`: the member takes no description.
+    /// The description of this replica that the member has. `None`: the release of the member accepts no
+    /// description.
     sent_description: Option<Description>,
 }
 
@@ -57,10 +64,11 @@ pub(super) struct Subscriber<'e> {
     pub(super) description: &'e Description,
     pub(super) raft: &'e mut Raft,
     pub(super) requests: &'e mut PendingRequests,
+    /// The last applied entry.
     pub(super) applied: Index,
     /// A snapshot is being written, so entries have to wait.
     pub(super) is_installing: bool,
-    /// The most bytes that may wait.
+    /// The maximum size of the backlog, in bytes.
     pub(super) backlog_limit: usize,
 }
 
@@ -92,7 +100,7 @@ impl Subscription {
         self.caught_up.as_ref().is_some_and(|receipt| raft.store().durable().covers(receipt))
     }
 
-    /// Returns `true` if the own disk holds the feed up. Another member would not help then.
+    /// Returns `true` if this node's disk holds the feed up. Another member would not help then.
     pub(super) fn waits_for_disk(&self, is_installing: bool) -> bool {
         is_installing || self.backlog.has_entries()
     }
@@ -113,7 +121,7 @@ impl Subscription {
         after
     }
 
-    /// Takes news of a connection. Returns the connection if messages may have arrived on it.
+    /// Handles an event of a connection. Returns the connection if messages may have arrived on it.
     pub(super) fn take_input(&mut self, input: Input, node: &mut Subscriber<'_>) -> Option<ConnId> {
         if matches!(input, Input::Opened { .. }) && !self.is_inquiry {
             self.requested_after = self.resume_after(node.raft);
@@ -124,7 +132,7 @@ impl Subscription {
         self.uplink.take_input(input, hello, node.requests)
     }
 
-    /// Takes the messages that have arrived, up to a complete snapshot, which is returned.
+    /// Handles the messages that have arrived, up to a complete snapshot, which is returned.
     pub(super) fn receive(&mut self, conn: ConnId, node: &mut Subscriber<'_>) -> Option<Snapshot> {
         loop {
             let message = self.uplink.next_message(conn)?;
@@ -136,6 +144,8 @@ impl Subscription {
         }
     }
 
+    /// Handles one message, or queues it in the backlog. Returns the snapshot that it completes, if any. An
+    /// error closes the connection.
     fn receive_message(
         &mut self,
         conn: ConnId,
@@ -195,6 +205,7 @@ impl Subscription {
         Ok(None)
     }
 
+    /// Moves entries from the backlog into the log, unless a snapshot is being installed.
     fn store(&mut self, node: &mut Subscriber<'_>) -> Result<(), CloseReason> {
         if node.is_installing {
             Ok(())
@@ -210,7 +221,7 @@ impl Subscription {
         CloseReason::Replaced
     }
 
-    /// Stores the entries and uses the messages that have waited. Returns the status of the member if that has arrived.
+    /// Stores the entries and handles the messages that have waited. Returns the status of the member if that has arrived.
     pub(super) fn advance(&mut self, node: &mut Subscriber<'_>) -> Option<Status> {
         let mut result = self.store(node);
         let mut status = None;
@@ -244,6 +255,8 @@ impl Subscription {
         }
     }
 
+    /// Handles a message from the backlog, once the entries before it are applied. Returns the status of the
+    /// member if the message carries it.
     fn handle_message(
         &mut self,
         conn: ConnId,

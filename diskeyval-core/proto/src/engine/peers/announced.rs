@@ -1,4 +1,4 @@
-//! What a node tells the other members besides consensus: whether its disk is full, whether programs watch for changes, whether it
+//! What a node reports to the other members besides consensus: whether its disk is full, whether programs watch for changes, whether it
 //! uses lease reads, and which entries all members hold.
 
 use core::time::Duration;
@@ -7,17 +7,18 @@ use crate::raft::Raft;
 use crate::transport::{Service, Transport};
 use crate::types::{Index, Instant, NodeId, ProgramVersion, StorageKind};
 
-/// A memory-only leader reports what all members hold each time it has applied so many bytes of log. A log of this size stays in
-/// the caches of a processor.
+/// The bytes of log that a memory-only leader applies between two reports of what all members hold. A log of
+/// this size stays in the caches of a processor.
 const REPLICATED_EVERY_BYTES: u64 = 256 << 10;
 
-/// What the other members know.
+/// What this node has last reported to the other members.
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct Announced {
+    /// The disk of this node is full.
     disk_full: bool,
     /// Programs of this node watch for changes.
     watching: bool,
-    /// When there was a watch last.
+    /// When this node last had a watch.
     watched_at: Instant,
     /// The last entry that this leader has reported as held by all members.
     replicated_up_to: Index,
@@ -26,7 +27,8 @@ pub(in crate::engine) struct Announced {
 }
 
 impl Announced {
-    /// Notifies the members when the disk of this node becomes full, and when it has room again. Returns `true` if it has.
+    /// Notifies the members when the disk of this node becomes full, and when it has room again. Returns
+    /// `true` if it has notified them.
     pub(in crate::engine) fn room(&mut self, is_full: bool, transport: &mut Transport) -> bool {
         let has_changed = is_full != self.disk_full;
         if has_changed {
@@ -36,9 +38,9 @@ impl Announced {
         has_changed
     }
 
-    /// Tells the members when programs of this node begin to watch for changes. Then the leader does not postpone
-    /// its commit messages. The end is only reported after a time without watches, since a program that has got an
-    /// update usually waits for the next.
+    /// Notifies the members when programs of this node begin to watch for changes. Then the leader does not
+    /// postpone its commit messages. The end is only reported after `idle_timeout` without watches, since a
+    /// program that has got an update usually waits for the next.
     pub(in crate::engine) fn watching(
         &mut self,
         has_watches: bool,
@@ -57,8 +59,9 @@ impl Announced {
         }
     }
 
-    /// As a memory-only leader, tells the members from time to time up to which entry all of them hold the log, and returns that
-    /// entry. No member ever needs these entries again: a process that restarts has lost everything, and gets a snapshot.
+    /// Reports from time to time up to which entry all members hold the log, if this node is a memory-only
+    /// leader, and returns that index. No member ever needs these entries again: a process that restarts has
+    /// lost everything, and gets a snapshot.
     #[inline]
     pub(in crate::engine) fn replicated(&mut self, raft: &Raft, transport: &mut Transport) -> Option<Index> {
         let applied_bytes = raft.log().total_taken_bytes();
@@ -75,8 +78,8 @@ impl Announced {
         Some(up_to)
     }
 
-    /// Tells a newly linked peer. Without these messages, it assumes that there is room, that nobody watches, and that this node
-    /// uses lease reads.
+    /// Sends the version and the current reports to a newly linked peer. Without these messages, the peer
+    /// assumes that this node has room, has no watches, and uses lease reads.
     pub(in crate::engine) fn tell(
         &self,
         peer: &NodeId,

@@ -1,5 +1,5 @@
-//! What members tell each other for their status: the version of each program, and the lags that the leader sees. A member that lags
-//! sends its observers away.
+//! What members report to each other for their status: the version of each program, and how far each member lags behind
+//! the leader. A member that lags sends its observers away.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -10,10 +10,11 @@ use crate::small::SmallMap;
 use crate::transport::{Service, Transport};
 use crate::types::{Instant, NodeId, ProgramVersion, Term};
 
-/// How often a leader looks at the lags.
+/// How often a leader checks the lags.
 pub(in crate::engine) const LAG_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The members that have not caught up, each with the committed entries that it lacks, if the leader knows that.
+/// The members that have not caught up, each with the number of committed entries that it lacks, if the
+/// leader knows it.
 type Lags = Vec<(NodeId, Option<u64>)>;
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -24,6 +25,7 @@ pub(in crate::engine) struct PeerFacts {
     lags_term: Term,
     /// The last report of a leader, which may be this node. A cluster whose members keep up has no reports.
     lags: Lags,
+    /// When the lags are next checked.
     next_check_at: Instant,
 }
 
@@ -36,7 +38,7 @@ impl PeerFacts {
         self.versions.remove(peer);
     }
 
-    /// Returns the version of a linked member. Earlier releases tell only the version of their protocol.
+    /// Returns the version of a linked member. Earlier releases report only the version of their protocol.
     pub(in crate::engine) fn version_of(&self, peer: &NodeId, transport: &Transport) -> Option<String> {
         match (self.versions.get(peer), transport.version_of(peer)) {
             (Some(version), _) => Some(version.to_string()),
@@ -46,7 +48,7 @@ impl PeerFacts {
         }
     }
 
-    /// Returns `true` once in each interval between reports.
+    /// Returns `true` if it is time to check the lags, and then schedules the next check.
     #[inline]
     pub(in crate::engine) fn is_due(&mut self, now: Instant) -> bool {
         let is_due = now >= self.next_check_at;
@@ -56,7 +58,7 @@ impl PeerFacts {
         is_due
     }
 
-    /// As a leader, tells the members if the lags have changed.
+    /// Sends the lags to all members, if this node leads and they have changed.
     pub(in crate::engine) fn report_lags(&mut self, raft: &Raft, transport: &mut Transport) {
         let Some(lags) = raft.lags() else { return };
         if lags == self.lags_of_term(raft) {
@@ -66,19 +68,20 @@ impl PeerFacts {
         self.note_lags(lags, raft);
     }
 
-    /// As a leader, repeats the last report for a member that has linked.
+    /// Repeats the last report for a newly linked member, if this node leads.
     pub(in crate::engine) fn tell(&self, peer: &NodeId, raft: &Raft, transport: &mut Transport) {
         if raft.is_leader() && self.lags_term == raft.term() {
             transport.send_service(peer, Service::Lags { lags: self.lags.clone() }, &[]);
         }
     }
 
-    /// Notes a report of the leader.
+    /// Stores a report of the current leader.
     pub(in crate::engine) fn note_lags(&mut self, lags: Lags, raft: &Raft) {
         self.lags_term = raft.term();
         self.lags = lags;
     }
 
+    /// Returns the last report if it is of the current term, and otherwise no lags.
     fn lags_of_term(&self, raft: &Raft) -> &[(NodeId, Option<u64>)] {
         if self.lags_term == raft.term() { &self.lags } else { &[] }
     }
@@ -89,7 +92,7 @@ impl PeerFacts {
         Some(self.lags_of_term(raft).iter().any(|(id, lag)| id == member && lag.is_some()))
     }
 
-    /// Returns how many committed entries a member lacks, as far as a leader has told this node.
+    /// Returns how many committed entries a member lacks, as far as the leader has reported it.
     pub(in crate::engine) fn lag_of(
         &self,
         member: &NodeId,

@@ -1,4 +1,6 @@
 //! Lets each member list all replicas, and notice a rotation of the secret that stands still.
+//!
+//! For both, members exchange *rosters*: a roster lists the secrets that a member uses, and the observers that it serves.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -9,26 +11,31 @@ use crate::small::SmallMap;
 use crate::transport::{Service, Transport};
 use crate::types::{Description, Instant, MemberStatus, NodeId, Roster};
 
-/// The least time between two reports.
+/// The minimum time between two reports of this node's roster.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A rotation stands still after so long without progress.
+/// The time without progress after which a rotation stands still.
 const STANDSTILL_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct Rosters {
+    /// The roster that this node has last sent.
     own: Roster,
+    /// The last roster of each linked member.
     peers: SmallMap<NodeId, Roster>,
+    /// When this node next checks whether its roster has changed.
     next_report_at: Instant,
     rotation: Rotation,
 }
 
 impl Rosters {
+    /// Stores the roster of a peer. An invalid one counts as empty.
     pub(in crate::engine) fn note(&mut self, peer: &NodeId, roster: Roster) {
         let roster = if roster.is_valid() { roster } else { Roster::default() };
         self.peers.insert(peer.clone(), roster);
     }
 
+    /// Sends this node's roster to a newly linked peer, unless it is empty.
     pub(in crate::engine) fn link_up(&self, peer: &NodeId, transport: &mut Transport) {
         if self.own != Roster::default() {
             transport.send_service(peer, Service::Roster(self.own.clone()), &[]);
@@ -39,7 +46,7 @@ impl Rosters {
         self.peers.remove(peer);
     }
 
-    /// Tells the members if the own roster has changed.
+    /// Sends this node's roster to all members if it has changed, at most once in [`REPORT_INTERVAL`].
     #[inline]
     pub(in crate::engine) fn report(&mut self, now: Instant, own: &Own, transport: &mut Transport) {
         if self.next_report_at <= now {
@@ -69,7 +76,8 @@ impl Rosters {
         self.peers.get(peer).map(|roster| roster.secrets.clone()).unwrap_or_default()
     }
 
-    /// Returns the observers of all linked members. One that moves may be in two rosters.
+    /// Returns the observers of this node and of all linked members. An observer that moves to another member
+    /// may be in two rosters, and is listed once.
     pub(in crate::engine) fn observers(&self) -> Vec<MemberStatus> {
         let all = self.peers.values().chain([&self.own]).flat_map(|roster| roster.observers.iter().cloned());
         all.collect::<SmallMap<NodeId, Description>>()
@@ -78,6 +86,7 @@ impl Rosters {
             .collect()
     }
 
+    /// Returns `true` if no rotation is making progress: there is none, or it stands still.
     pub(in crate::engine) fn are_secrets_settled(&self, now: Instant) -> bool {
         now.since(self.rotation.progressed_at) >= STANDSTILL_TIMEOUT
     }
@@ -87,11 +96,15 @@ impl Rosters {
 /// replicas that come and go cannot hide a standstill.
 #[derive(Clone, Debug, Default, Hash)]
 struct Rotation {
+    /// For each list of secrets in use, the smallest number of replicas that have used it since the set of
+    /// lists last changed.
     fewest_users: SmallMap<Vec<String>, usize>,
+    /// When the rotation last made progress.
     progressed_at: Instant,
 }
 
 impl Rotation {
+    /// Checks for progress. `lists` has the list of secrets of each replica.
     fn update<'l>(&mut self, lists: impl Iterator<Item = &'l Vec<String>>, now: Instant) {
         let mut users: SmallMap<&Vec<String>, usize> = SmallMap::new();
         for list in lists.filter(|list| !list.is_empty()) {

@@ -17,26 +17,27 @@ use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::types::{Index, Instant, Settings};
 
-/// A leader applies half of its unapplied log in a turn, but at least so many entries. Smaller parts cost more in messages than they
-/// save in waiting.
+/// A leader applies half of its unapplied log in a turn, but at least this number of entries. Smaller parts
+/// cost more in messages than they save in waiting.
 const MIN_PART_ENTRIES: u64 = 32;
 
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Applying {
+    /// The adapter allows committed entries to wait for the next turn.
     may_wait: bool,
     /// The bytes that a turn without new entries may touch.
     min_allowance: u64,
     /// The bytes that a turn may touch, however many new entries there are.
     max_allowance: u64,
-    /// The [`Machine::touched`] at which this turn ends.
+    /// The value of [`Machine::touched`] at which this turn stops applying.
     touched_limit: u64,
-    /// The total size of the applied entries at which it ends, too.
+    /// The total bytes of applied entries at which a snapshot is due, and this turn stops applying.
     snapshot_at: u64,
-    /// The weight of the log when the turn began.
+    /// The total weight of all appended entries when the turn began.
     weight: u64,
     /// The last entry of the log, and the last applied one, when the turn began.
     pub(in crate::engine) began_with: (Index, Index),
-    /// The turn before has left entries for this one.
+    /// The previous turn has left entries for this one.
     is_continued: bool,
     /// This turn leaves entries for the next, which is due at once.
     is_due: bool,
@@ -62,6 +63,8 @@ impl Applying {
         }
     }
 
+    /// Sets the limits of a new turn. `snapshot_at` is the total of applied bytes at which the next snapshot
+    /// is due.
     pub(in crate::engine) fn begin_turn(&mut self, raft: &Raft, kv: &Machine, snapshot_at: Option<u64>) {
         let is_ahead = |at: &u64| self.may_wait && *at > raft.log().total_taken_bytes();
         self.snapshot_at = snapshot_at.filter(is_ahead).unwrap_or(u64::MAX);
@@ -74,7 +77,8 @@ impl Applying {
         self.is_continued = core::mem::take(&mut self.is_due);
     }
 
-    /// Returns up to which entry this turn applies.
+    /// Returns up to which entry this turn applies. If that leaves committed entries, the next turn is due at
+    /// once.
     #[inline]
     pub(in crate::engine) fn limit(&mut self, raft: &Raft, applied: Index) -> Index {
         let commit = raft.commit();
@@ -95,7 +99,7 @@ impl Applying {
         limit
     }
 
-    /// Returns `true` if this turn may apply another entry.
+    /// Returns `true` if this turn may apply another entry. If not, the next turn is due at once.
     #[inline]
     pub(in crate::engine) fn has_budget(&mut self, raft: &Raft, kv: &Machine) -> bool {
         let is_spent = (kv.touched() >= self.touched_limit

@@ -1,4 +1,4 @@
-//! Keeps the real memory of the process near the model, and below its limit.
+//! Keeps the real memory of the process below its limit, and near the *model*: the memory that the node expects to use.
 //!
 //! An allocator keeps values of one size together in pages. After most of them are deleted, each survivor pins its page, and values
 //! of other sizes need new pages.
@@ -15,28 +15,31 @@ use bytes::Bytes;
 use crate::kv::Machine;
 use crate::types::{Instant, MemoryUsage};
 
-/// A turn copies so many bytes, and the next slice follows after a pause.
+/// The bytes that one turn copies.
 const SLICE_BYTES: usize = 256 << 10;
+/// The pause between two slices.
 const SLICE_INTERVAL: Duration = Duration::from_millis(2);
 
-/// Less is not worth copying the keys.
+/// A smaller excess over the model is not worth copying the keys, unless the memory limit is small.
 const MIN_EXCESS_BYTES: usize = 16 << 20;
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct Memory {
     /// The last measurement.
     pub(in crate::engine) usage: Option<MemoryUsage>,
-    /// The least by which the process has exceeded the model since the keys were last copied.
+    /// The minimum of the bytes by which the process has exceeded the model since the keys were last copied.
     usual_excess: usize,
-    /// [`Machine::touched`] when that copy began.
+    /// The value of [`Machine::touched`] when the keys last began to be copied.
     touched_at_last_copy: u64,
-    /// The next key to copy, and when.
+    /// The next key to copy, and when. `None` unless the keys are being copied.
     next: Option<(Bytes, Instant)>,
     /// The bytes that may be copied until the next measurement. A view keeps the originals alive, so copies can cost memory.
     allowance: usize,
 }
 
 impl Memory {
+    /// Records a measurement, and begins to copy the keys if that is likely to free memory. `model` and
+    /// `limit` are in bytes.
     pub(in crate::engine) fn note(
         &mut self,
         usage: MemoryUsage,

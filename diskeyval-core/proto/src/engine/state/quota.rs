@@ -1,7 +1,7 @@
-//! The quota: the most bytes that the state may have.
+//! The quota: the maximum size of the state, in bytes.
 //!
-//! 1. Each member has its own, and reports it on each link. The least one counts. The quota of a member that is down still counts
-//!    for the nodes that have heard it. But a quota that is lowered for lack of memory ends with its link.
+//! 1. Each member has its own, and reports it on each link. The smallest one counts. The quota of a member that is down still counts
+//!    for the nodes that have received it. But a quota that is lowered for lack of memory ends with its link.
 //! 2. The leader refuses a write that adds a key or makes a value longer, unless the state stays within the quota even if that
 //!    write and all entries before it take effect. So no entry depends on a quota, and members with different ones agree.
 //! 3. A full store has to be able to clean itself up. So times to live, and batches that free as much as they add, may use a
@@ -26,25 +26,29 @@ pub(in crate::engine) struct Quota {
     own: OwnQuota,
     /// The quota in force while memory is short (`memory.rs`).
     lowered: Option<usize>,
+    /// The `logBytes` of this node, which it reports with its quota.
     log_bytes: usize,
+    /// The last report of each peer.
     peers: SmallMap<NodeId, Reported>,
-    /// The least quota of a member, and that member.
+    /// The quota of the cluster, which is the smallest quota of any member, and that member.
     smallest: Option<(usize, NodeId)>,
-    /// The membership that `smallest` is for. `None`: it has to be found again.
+    /// The membership entry for which `smallest` was computed. `None`: it has to be computed again.
     computed_for: Option<EntryId>,
 }
 
 #[derive(Clone, Copy, Debug, Hash)]
 enum OwnQuota {
     None,
-    /// The choice waits until the node has its data.
+    /// The default quota and the higher steps. The choice among them waits until the node has its data.
     Undecided([usize; 3]),
+    /// The configured or chosen quota.
     Fixed(usize),
 }
 
 /// The limits that a peer has reported.
 #[derive(Clone, Debug, Hash)]
 struct Reported {
+    /// The quota in force, which may be lowered for lack of memory.
     quota: usize,
     /// The highest quota that the peer has reported on its present link.
     configured: Option<usize>,
@@ -75,11 +79,12 @@ impl Quota {
         if let OwnQuota::Fixed(quota) = self.own { self.lowered.or(Some(quota)) } else { None }
     }
 
+    /// Returns the lowered quota of this node, while memory is short.
     pub(in crate::engine) fn lowered(&self) -> Option<usize> {
         self.lowered
     }
 
-    /// Lowers the quota of this node, or restores it.
+    /// Lowers the quota of this node, or restores it if `bytes` is `None`.
     pub(in crate::engine) fn lower_to(&mut self, bytes: Option<usize>, transport: &mut Transport) {
         let OwnQuota::Fixed(quota) = self.own else { return };
         // Half of the quota, and room for the writes in progress.
@@ -142,7 +147,8 @@ impl Quota {
         Service::Limits { quota: self.own().map(|quota| quota as u64), log_bytes: self.log_bytes as u64 }
     }
 
-    /// Reports the quota to a newly linked peer, and waits for the peer's report for this long.
+    /// Reports the quota to a newly linked peer. The peer's previous report expires after `wait`, unless it
+    /// is repeated.
     pub(in crate::engine) fn link_up(
         &mut self,
         peer: &NodeId,
@@ -167,6 +173,7 @@ impl Quota {
         }
     }
 
+    /// Restores the quota of a peer, since a lowered quota ends with its link.
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
         if let Some(reported) = self.peers.get_mut(peer) {
             reported.quota = reported.configured.take().unwrap_or(reported.quota);
@@ -200,7 +207,8 @@ impl Quota {
         }
     }
 
-    /// Takes the quotas that the member of an observer knows, in place of all that no present link has reported.
+    /// Adopts the quotas that the member of an observer knows. They replace all quotas that no present link
+    /// has reported.
     pub(in crate::engine) fn take_over(&mut self, members: &[MemberStatus], own: &NodeId) {
         self.peers.retain(|_, reported| reported.configured.is_some());
         for member in members.iter().filter(|member| member.node_id != *own) {
@@ -211,7 +219,7 @@ impl Quota {
         self.computed_for = None;
     }
 
-    /// Finds the least quota again if reports or members have changed.
+    /// Recomputes the quota of the cluster if reports or members have changed.
     #[inline]
     pub(in crate::engine) fn refresh(
         &mut self,
@@ -263,6 +271,7 @@ impl Quota {
     }
 }
 
+/// Returns a quota plus its reserve of an eighth.
 fn with_reserve(quota: usize) -> usize {
     quota.saturating_add(quota / 8)
 }

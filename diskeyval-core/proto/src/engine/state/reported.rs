@@ -10,12 +10,14 @@ pub(in crate::engine) struct Reported {
     pub(in crate::engine) listening: bool,
     /// There were changes without events. The program still has to get a `Resync` instead.
     pub(in crate::engine) resync_pending: bool,
+    /// The program has been notified that this node is not admitted.
     pub(in crate::engine) not_admitted: bool,
+    /// The leader and the term of the last `Event::Leader`.
     leader: (Option<NodeId>, Term),
 }
 
 impl Reported {
-    /// The node begins again, with another state.
+    /// Forgets all reports, because the node resets. The program keeps listening.
     pub(in crate::engine) fn restart(&mut self) {
         *self = Reported { listening: self.listening, ..Reported::default() };
     }
@@ -31,12 +33,14 @@ impl Reported {
         (reported.as_ref() != leader || !is_same_term).then(|| (leader.cloned(), term))
     }
 
+    /// Records a leader as reported, and returns the event for it.
     pub(in crate::engine) fn report_leader(&mut self, (leader, term): (Option<NodeId>, Term)) -> Event {
         self.leader = (leader.clone(), term);
         Event::Leader { leader, term }
     }
 
-    /// Returns one `Resync` in place of all changes before. The state is complete.
+    /// Returns one `Resync` instead of all unreported changes. The caller has checked that the state is
+    /// complete.
     pub(in crate::engine) fn resync(&mut self, applied: Index) -> Option<Event> {
         let is_due = core::mem::take(&mut self.resync_pending) && self.listening;
         if !is_due {

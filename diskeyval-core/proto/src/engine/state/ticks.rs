@@ -1,4 +1,4 @@
-//! The time by which keys expire, and the entries that carry it.
+//! The time by which keys expire, and the entries that carry it. A *tick* is an entry that carries only the time.
 //!
 //! The present time is a part of the replicated state, and only entries advance it. A leader stamps them:
 //!
@@ -7,7 +7,7 @@
 //! 2. One turn counts for an election timeout at most. Nothing expires because a machine slept, or because its clock jumped.
 //! 3. The count is never far ahead of the time in the state ([`Expiries::most_ahead`]). An outage, or a full disk, lets nothing
 //!    expire all at once when it is over.
-//! 4. A tick expires 4096 keys at most. While more are due, each round has twice the ticks of the round before, up to
+//! 4. A tick expires 4096 keys at most. While more are due, each *round* of ticks is twice as long as the one before, up to
 //!    [`MAX_TICKS_PER_ROUND`]. Writes bring further ticks with them, which expire more keys than the writes can set.
 //! 5. A node that restarts knows only the time in its log. So a leader writes the time when a member links to it, and before it
 //!    stops or hands over.
@@ -24,23 +24,25 @@ use crate::types::{Content, Index, Instant, Term, millis};
 /// The shortest time between two rounds of ticks, unless the first round has left keys that were due.
 const MIN_ROUND_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The size of a tick.
+/// The size of a tick in the log.
 const TICK_BYTES: usize = 32;
 
-/// The most ticks of a round. A full one uses up the allowance of a turn (`applying.rs`).
+/// The maximum number of ticks in a round. A full round uses up the allowance of a turn (`applying.rs`).
 const MAX_TICKS_PER_ROUND: usize = 8;
 
-/// While keys are due, a tick follows each so many operations of batches.
+/// The number of operations in batches after which a tick follows, while keys are due.
 const OPERATIONS_PER_TICK: usize = MOST_AT_ONCE / 4 * 3;
 
-/// What this node takes for the present time.
+/// This node's estimate of the time by which keys expire.
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct ExpiryClock {
+    /// The present time: the time in the state, plus the time that this node has counted since.
     reading: Duration,
     /// The time of the last turn.
     last_turn: Option<Instant>,
-    /// The last round of ticks that this node has appended, and the earliest time for the next.
+    /// The last round of ticks that this node has appended.
     last_round: Round,
+    /// The earliest time for the next round.
     next_round_at: Instant,
     /// The operations that this leader has appended, and for which no tick has followed.
     operations: usize,
@@ -54,13 +56,16 @@ pub(in crate::engine) struct ExpiryClock {
 #[derive(Clone, Copy, Debug, Default, Hash)]
 struct Round {
     term: Term,
+    /// The index of the last tick.
     last: Index,
+    /// The time in the ticks, in milliseconds.
     time: u64,
+    /// The number of ticks that the round was to have. Reset to zero if the next round finds no room.
     ticks: usize,
 }
 
 impl ExpiryClock {
-    /// Counts the time since the last turn.
+    /// Counts the time since the last turn, up to `max_step`.
     #[inline(always)]
     pub(in crate::engine) fn advance(&mut self, now: Instant, max_step: Duration, expiries: &Expiries) {
         let elapsed = self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
@@ -76,7 +81,8 @@ impl ExpiryClock {
         }
     }
 
-    /// Follows the time in the state after an entry was applied, or a snapshot. Ignore this leader's own timestamps.
+    /// Follows the time in the state after an entry or a snapshot was applied. Ignores this leader's own
+    /// timestamps.
     pub(in crate::engine) fn follow(&mut self, raft: &Raft, kv: &Machine) {
         let is_from_other_leader = !raft.is_of_own_term(kv.applied());
         mutate!(is_from_other_leader, CountsFromStampToStamp => true, NewLeaderBeginsAtZero => false);
@@ -85,7 +91,7 @@ impl ExpiryClock {
         }
     }
 
-    /// Returns the present time.
+    /// Returns the present time, in milliseconds.
     pub(in crate::engine) fn time(&self) -> u64 {
         millis(self.reading)
     }
@@ -136,7 +142,7 @@ impl ExpiryClock {
         has_backlog
     }
 
-    /// Notes a write that this leader appends. Only batches can make keys expire.
+    /// Counts the operations of a write that this leader appends. Only batches can make keys expire.
     pub(in crate::engine) fn note_write(&mut self, content: &Content) {
         if let Content::Batch(operations) = content {
             self.operations += operations.len();
@@ -174,6 +180,7 @@ impl ExpiryClock {
         }
     }
 
+    /// Appends a tick for each [`OPERATIONS_PER_TICK`] operations, if keys are due.
     fn keep_up_with_writes(&mut self, settings: &EngineSettings, raft: &mut Raft, kv: &Machine) {
         let ticks = self.operations / OPERATIONS_PER_TICK;
         self.operations %= OPERATIONS_PER_TICK;
@@ -188,7 +195,7 @@ impl ExpiryClock {
         }
     }
 
-    /// Notes that a member has linked. It may have restarted.
+    /// Records that a member has linked. It may have restarted.
     pub(in crate::engine) fn note_link(&mut self) {
         self.has_new_link = true;
     }
