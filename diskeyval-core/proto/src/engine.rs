@@ -28,8 +28,8 @@ use crate::snapshot::Snapshots;
 use crate::transport::Transport;
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, CloseReason, Configuration, Deadline, Index, Instant, Membership, Metrics, NodeId, Standing,
-    Status, Term, Timer, earlier,
+    Asker, Configuration, Deadline, Index, Instant, Membership, Metrics, NodeId, Standing, Status, Term,
+    Timer, earlier,
 };
 use autopilot::Autopilot;
 pub use autopilot::HANDOVER_LIMIT;
@@ -46,9 +46,6 @@ use wiring::committed::Advance;
 pub use wiring::local_reads::{LocalState, Reader};
 use wiring::recovery::Recovery;
 use wiring::standing::{self, is_refused_admission, refusal, standing};
-
-/// A node without a leader keeps its idle remote clients for so long.
-const CLIENTS_STAY_FOR: Duration = Duration::from_secs(5);
 
 /// One node: consensus, key/value state, links and pending requests, without any I/O.
 ///
@@ -380,36 +377,6 @@ impl Engine {
         let Engine { now, settings, transport, state, requests, clients, .. } = self;
         let (now, limits, kv) = (*now, &settings.limits, &state.kv);
         (clients, Server { now, is_loading, limits, kv, transport, requests })
-    }
-
-    /// Lets clients use this node while it is a member and knows a leader. Otherwise they have to find another node. Idle ones
-    /// stay through an election: their handshakes would cost the next leader its time.
-    fn admit_clients(&mut self) {
-        let leaderless = self.clients.leaderless_for(self.raft.leader().is_some(), self.now);
-        let most_pinned = || self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
-        self.clients.expire(self.now, &self.state.kv, most_pinned);
-        let refusal = match &self.phase {
-            Phase::Serving | Phase::HandingOver(_) if self.is_member() && !self.observer.is_active() => None,
-            Phase::Opening(_) | Phase::Serving | Phase::HandingOver(_) => Some(CloseReason::NotServing),
-            Phase::Stopping { .. } | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
-                Some(CloseReason::Stopping)
-            }
-        };
-        if self.autopilot.discovery.is_some() {
-            let lags = self.peer_facts.is_lagging(&self.own.id, &self.raft);
-            let is_fit = self.feeds.is_fit(lags, self.now, self.settings.election_timeout);
-            self.transport.serve_observers(refusal.clone().or((!is_fit).then_some(CloseReason::NotServing)));
-        }
-        if self.is_handing_over() {
-            self.transport.serve_clients(Some(CloseReason::Stopping));
-        } else if refusal.is_some() || leaderless < self.settings.election_timeout {
-            self.transport.serve_clients(refusal);
-        } else if leaderless < CLIENTS_STAY_FOR {
-            let leaving = self.clients.few_that_wait(&self.transport);
-            self.transport.serve_fewer_clients(&leaving, CloseReason::NotServing);
-        } else {
-            self.transport.serve_clients(Some(CloseReason::NotServing));
-        }
     }
 
     /// Passes an answer on to the program, or to the client that has asked.

@@ -1,6 +1,7 @@
 //! All that names [`Engine`](super::Engine): these modules connect the other parts.
 
 mod asking;
+mod client_admission;
 pub(super) mod committed;
 mod deliveries;
 #[cfg(any(test, feature = "inspect"))]
