@@ -1,5 +1,5 @@
-//! The type that drivers, the simulator and the fuzz targets call. It connects the parts and makes no
-//! decisions of its own.
+//! The type that drivers, the simulator and the fuzz targets call. It connects the parts, and fixes the order of the steps of a
+//! turn. The rules themselves are in the parts and in `engine/wiring/`.
 
 // Each part may name only those before it. `tests/tidy/dependencies.rs` checks this order: disk, own, clients, state, parts, peers,
 // observer, autopilot, wiring.
@@ -20,17 +20,14 @@ use alloc::string::String;
 use core::time::Duration;
 
 use crate::bootstrap::Bootstrap;
-use crate::io::{Answer, Effect, Event, Input};
+use crate::io::{Answer, Effect, Input};
 use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::requests::{AdminRequests, PendingRequests};
 use crate::snapshot::Snapshots;
 use crate::transport::Transport;
 use crate::turn::{TakeTurns, Turn};
-use crate::types::{
-    Asker, Configuration, Deadline, Index, Instant, Membership, Metrics, NodeId, Standing, Status, Term,
-    Timer, earlier,
-};
+use crate::types::{Asker, Configuration, Deadline, Instant, Metrics, NodeId, Status, Term, Timer, earlier};
 use autopilot::Autopilot;
 pub use autopilot::HANDOVER_LIMIT;
 use clients::{Clients, Server};
@@ -45,7 +42,7 @@ use state::reported::Reported;
 use wiring::committed::Advance;
 pub use wiring::local_reads::{LocalState, Reader};
 use wiring::recovery::Recovery;
-use wiring::standing::{self, is_refused_admission, refusal, standing};
+use wiring::standing::{self, refusal};
 
 /// One node: consensus, key/value state, links and pending requests, without any I/O.
 ///
@@ -249,17 +246,7 @@ impl Engine {
     /// With discovery, the replica must have been a voter or have seen all voters running, and may be an observer. Changes that mend the
     /// cluster do not count.
     pub fn is_ready(&self) -> bool {
-        let is_joint = self.state.kv.members().is_some_and(Membership::is_joint);
-        let is_replaying = self.state.kv.applied() < self.raft.recalled().min(self.raft.commit());
-        if self.autopilot.discovery.is_some() {
-            return self.autopilot.has_settled
-                && (self.is_member() || self.observer.uplink().is_some() && self.serves_its_state())
-                && !is_replaying;
-        }
-        self.is_member()
-            && !is_replaying
-            && !is_joint
-            && self.raft.configuration().entry().index <= self.state.kv.applied()
+        standing::is_ready(self)
     }
 
     /// Returns what this node knows about itself and its peers.
@@ -275,7 +262,7 @@ impl Engine {
 
     /// Returns consensus and the last applied entry, while the node takes part.
     #[cfg(any(test, feature = "record"))]
-    pub(crate) fn consensus(&self) -> Option<(&Raft, Index)> {
+    pub(crate) fn consensus(&self) -> Option<(&Raft, crate::types::Index)> {
         let takes_part =
             self.has_begun && !self.phase.is_opening() && !self.phase.is_damaged() && !self.is_over();
         takes_part.then(|| (&self.raft, self.state.kv.applied()))
@@ -340,12 +327,6 @@ impl Engine {
         let Engine { now, phase, own, settings, seat, snapshots, raft, transport, requests, state, .. } =
             self;
         parts::Facts { now: *now, phase, own, settings, seat, snapshots, raft, transport, requests, state }
-    }
-
-    /// Returns `true` if the program gets the state of this node: it is admitted, or an observer with a state.
-    #[inline]
-    fn serves_its_state(&self) -> bool {
-        self.seat.admitted || self.observer.is_active() && self.state.kv.applied() > Index(0)
     }
 
     /// Returns `false` while a rollout must not go on: this replica has neither been a voter, nor been linked to all voters.
@@ -527,19 +508,5 @@ impl Engine {
         let refusal = refusal(self);
         self.requests.expire(&refusal);
         self.admin.expire(self.now, &refusal, &mut self.requests);
-    }
-
-    fn report_not_admitted(&mut self) {
-        if self.seat.admitted
-            || self.reported.not_admitted
-            || self.autopilot.discovery.is_some()
-            || !is_refused_admission(self)
-        {
-            return;
-        }
-        self.reported.not_admitted = true;
-        if let Standing::Waiting(why) | Standing::Removed(why) = standing(self) {
-            self.effects.push_back(Effect::Event(Event::NotAdmitted { why }));
-        }
     }
 }

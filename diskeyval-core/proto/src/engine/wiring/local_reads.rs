@@ -10,7 +10,7 @@ use crate::io::{Answer, Read, Request};
 use crate::kv::{Keys, View};
 use crate::mutants::{Mutant, is};
 use crate::requests::check_part;
-use crate::types::{Error, Instant, Versioned};
+use crate::types::{Error, Index, Instant, Versioned};
 
 /// The keys of a node, valid until its next turn.
 #[derive(Clone, Debug)]
@@ -63,6 +63,12 @@ impl LocalState {
 }
 
 impl Engine {
+    /// Returns `true` if the program gets the state of this node: it is admitted, or an observer with a state.
+    #[inline]
+    pub(in crate::engine) fn serves_its_state(&self) -> bool {
+        self.seat.admitted || self.observer.is_active() && self.state.kv.applied() > Index(0)
+    }
+
     /// Returns `true` until this process has applied what it had stored, or has got its first copy of the keys.
     pub(in crate::engine) fn is_loading(&self) -> bool {
         !self.serves_its_state() || self.state.kv.applied() < self.raft.recalled()

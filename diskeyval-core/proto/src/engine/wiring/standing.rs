@@ -8,12 +8,13 @@ use crate::client::Uplink;
 use crate::engine::Engine;
 use crate::engine::own::Phase;
 use crate::engine::parts::Belonging;
+use crate::io::{Effect, Event};
 use crate::small::SmallSort;
 use crate::transport::PeerState;
 use crate::types::status::PUT_BACK;
 use crate::types::{
-    Activity, Configuration, Latencies, MemberStatus, NodeId, Part, Refusal, RoleName, SlowDisks, Standing,
-    Status, StorageKind,
+    Activity, Configuration, Latencies, MemberStatus, Membership, NodeId, Part, Refusal, RoleName, SlowDisks,
+    Standing, Status, StorageKind,
 };
 
 /// Returns the role of a node in the configuration in force.
@@ -349,8 +350,42 @@ pub(in crate::engine) fn refusal(engine: &Engine) -> Refusal {
     }
 }
 
+/// Returns `true` if a rolling restart can continue with the next node. See [`Engine::is_ready`].
+pub(in crate::engine) fn is_ready(engine: &Engine) -> bool {
+    let applied = engine.state.kv.applied();
+    let is_replaying = applied < engine.raft.recalled().min(engine.raft.commit());
+    if is_replaying {
+        return false;
+    }
+    if engine.autopilot.discovery.is_some() {
+        let serves_as_observer = engine.observer.uplink().is_some() && engine.serves_its_state();
+        return engine.autopilot.has_settled && (engine.is_member() || serves_as_observer);
+    }
+    let is_joint = engine.state.kv.members().is_some_and(Membership::is_joint);
+    let is_configuration_applied = engine.raft.configuration().entry().index <= applied;
+    engine.is_member() && !is_joint && is_configuration_applied
+}
+
+impl Engine {
+    /// Reports once that a cluster with fixed members does not admit this node.
+    #[inline]
+    pub(in crate::engine) fn report_not_admitted(&mut self) {
+        if self.seat.admitted
+            || self.reported.not_admitted
+            || self.autopilot.discovery.is_some()
+            || !is_refused_admission(self)
+        {
+            return;
+        }
+        self.reported.not_admitted = true;
+        if let Standing::Waiting(why) | Standing::Removed(why) = standing(self) {
+            self.effects.push_back(Effect::Event(Event::NotAdmitted { why }));
+        }
+    }
+}
+
 /// Returns `true` if this node is not admitted, and cannot expect to be soon.
-pub(in crate::engine) fn is_refused_admission(engine: &Engine) -> bool {
+fn is_refused_admission(engine: &Engine) -> bool {
     match engine.raft.configuration() {
         Configuration::Seats(_, members) => {
             let bound = members.member(&engine.own.id).and_then(|seat| seat.bound);
