@@ -6,6 +6,7 @@
 
 mod permissions;
 mod scans;
+mod sessions;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -25,20 +26,15 @@ use crate::transport::{
     ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport, WriteRejection,
 };
 use crate::types::{
-    Asker, Batch, Begun, Caller, Callers, ClientKey, ClientNumber, ClientWrite, CloseReason, ConnId, Content,
-    Entry, Error, Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, Lookups, MAX_FRAME,
-    MAX_OPERATIONS, Measured, Op, OpResult, Operations, Payload, Refusal, Tally, Update, Write,
+    Asker, Begun, Caller, Callers, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry, Error,
+    Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, Lookups, MAX_FRAME, Measured, Op, OpResult,
+    Operations, Payload, Refusal, Tally, Update, Write,
 };
 use scans::{KeptScans, NoRoom, Worth};
+use sessions::without_lease;
 
 /// The longest time that a request may take.
 const MOST_TIME: Duration = Duration::from_secs(60);
-
-/// The longest time to live of a session.
-const MOST_TTL: Duration = Duration::from_secs(60);
-
-/// The time to grant or renew a session.
-const SESSION_WITHIN: Duration = Duration::from_secs(2);
 
 /// The most requests of one client at once, and besides them the most watches. Others, and the program of this node, need some of its limits.
 const MOST_ASKED: [(usize, &str); 2] = [(4096, "requests"), (16_384, "watches")];
@@ -311,42 +307,6 @@ impl Clients {
         None
     }
 
-    /// Grants a session, or renews one. An error is the answer if that needs no write.
-    fn open_session(
-        &mut self,
-        conn: ConnId,
-        client: ClientKey,
-        session: Option<LeaseId>,
-        ttl: u64,
-        server: &mut Server<'_>,
-    ) -> Result<(), Result<Option<LeaseId>, Failure>> {
-        let ttl = Duration::from_millis(ttl).clamp(SESSION_WITHIN, MOST_TTL);
-        let action = session.map_or(LeaseAction::Grant(ttl), LeaseAction::Renew);
-        // A client that may only read needs no session.
-        server.prefixes_to_write(conn).map_err(|why| Err(Failure::Refused(why, false)))?;
-        if session.is_some_and(|session| server.kv.expiries().has_keys(session)) {
-            // It is a lease. A client that has come from another cluster can take it for its session.
-            return Err(Ok(None));
-        }
-        if session.is_none() {
-            server.check_results().map_err(Err)?;
-            self.end_former_sessions(conn, server);
-        }
-        let ticket = self.ticket(conn, Asked::Session(session));
-        server.write(ticket, ClientWrite { client, number: None }, Op::lease(action));
-        Ok(())
-    }
-
-    /// Ends the sessions of former processes. This node can do that: a client uses no leases but its own.
-    fn end_former_sessions(&mut self, conn: ConnId, server: &mut Server<'_>) {
-        let former = server.former_sessions(conn).into_iter().take(MAX_OPERATIONS);
-        let revoke: Vec<Op> = former.map(|session| Op::lease(LeaseAction::Revoke(session))).collect();
-        if let Ok(operations) = Batch::from(revoke).independent().into_operations() {
-            let ticket = self.ticket(conn, Asked::Nothing);
-            server.requests.batch_of_client(ticket, operations, server.now + SESSION_WITHIN);
-        }
-    }
-
     /// Returns the request that answers a question.
     fn question(
         &mut self,
@@ -539,32 +499,6 @@ impl Clients {
 }
 
 impl Server<'_> {
-    /// Returns the sessions of former processes that are the same instance as this client, and leases of theirs without keys.
-    fn former_sessions(&self, conn: ConnId) -> Vec<LeaseId> {
-        let key = self.transport.clients.client(conn).filter(|(name, key)| key.is_instance_of(name));
-        let Some((_, key)) = key else { return Vec::new() };
-        let mut former = self.kv.expiries().without_keys(|owner| key.replaces(ClientKey(owner)));
-        former.retain(|_| !is(Mutant::FormerInstanceKeepsItsSession));
-        former
-    }
-
-    /// Returns a session that was granted. The client must not use it before those of former processes have ended. One that was
-    /// granted later belongs to the next process, which ends this one.
-    fn granted(&self, conn: ConnId, session: LeaseId) -> Result<Option<LeaseId>, Failure> {
-        match self.former_sessions(conn).into_iter().any(|former| former < session) {
-            true => Err(Failure::Unable("the session of the former process has not ended yet".into())),
-            false => Ok(Some(session)),
-        }
-    }
-
-    /// Carries out an operation that concerns the session of a client.
-    fn write(&mut self, ticket: Asker, write: ClientWrite, op: Op) {
-        if let Ok(operations) = Batch::from(op).into_operations() {
-            let operations = Operations { client: Some(Box::new(write)), ..operations };
-            self.requests.batch_of_client(ticket, operations, self.now + SESSION_WITHIN);
-        }
-    }
-
     fn answer(&mut self, conn: ConnId, question: u64, answer: Result<ClientReply, Failure>) {
         let applied = self.kv.applied().0;
         self.transport.clients.answer(conn, ClientMessage::Answer { question, applied, answer });
@@ -584,20 +518,6 @@ impl Server<'_> {
             false => Ok(()),
         }
     }
-}
-
-/// Replaces all operations that take the session of a client for a lease by one that finds no lease. A client that has come from
-/// another cluster can have a lease with that number.
-fn without_lease(operations: Operations, session: LeaseId) -> Operations {
-    let is_wrong = |op: &Op| op.named_lease() == Some(session);
-    if !operations.iter().any(|op| is_wrong(&op)) {
-        return operations;
-    }
-    let none = || Op::lease(LeaseAction::Renew(LeaseId(0)));
-    let ops: Vec<Op> = operations.iter().map(|op| if is_wrong(&op) { none() } else { op }).collect();
-    let batch = Batch::from(ops);
-    let batch = if operations.independent { batch.independent() } else { batch };
-    batch.into_operations().unwrap_or(operations)
 }
 
 fn unread_answers() -> Failure {

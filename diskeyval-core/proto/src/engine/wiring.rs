@@ -11,4 +11,6 @@ pub(super) mod local_reads;
 mod memory_reports;
 mod messages;
 pub(super) mod recovery;
+mod reset;
+mod snapshots;
 pub(super) mod standing;

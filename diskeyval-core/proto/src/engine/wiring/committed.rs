@@ -1,10 +1,11 @@
 //! Applies committed entries, and reports their changes to the program.
 
 use crate::engine::Engine;
+use crate::engine::parts::parts;
 use crate::io::{Change, Effect, Event};
 use crate::kv::Applied;
 use crate::mutants::{Mutant, is};
-use crate::types::{Payload, Update};
+use crate::types::{Fault, Payload, Update};
 
 /// What was applied in a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -118,6 +119,49 @@ impl Engine {
         let applied = self.state.kv.applied();
         if self.reported.resync_pending && self.serves_its_state() && applied >= self.raft.recalled() {
             self.effects.extend(self.reported.resync(applied).map(Effect::Event));
+        }
+    }
+
+    #[inline(always)]
+    pub(in crate::engine) fn note_cluster(&mut self) {
+        let genesis = self.raft.log().genesis().filter(|_| self.raft.is_bootstrapped());
+        if let Some(cluster) = genesis.map(|genesis| genesis.cluster) {
+            self.transport.set_cluster(cluster);
+            self.raft.store_mut().set_cluster(cluster);
+        }
+        self.transport.require_version(self.state.kv.level().protocol());
+    }
+
+    pub(in crate::engine) fn members_applied(&mut self) {
+        // For a former observer, neither term nor leader has changed.
+        self.slow_leaders.note_leader(parts!(self));
+        let Some(members) = self.state.kv.members() else { return };
+        if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {
+            self.transport.set_members(entry.index, members.clone());
+        }
+        self.snapshots.members_applied(&self.own.id, &self.raft, &self.state.kv);
+        let named = members.names(&self.own.id, self.own.incarnation);
+        if self.seat.admitted && !named {
+            if members.has_replaced(&self.own.id, self.own.incarnation) {
+                self.raft.fail(Fault::Superseded);
+            }
+            // A later entry may add the node again. If none does, the other members will report the
+            // removal.
+            self.seat.admitted = false;
+            if members.member(&self.own.id).is_none() && self.observer.uplink().is_none() {
+                self.requests.session_ended();
+            }
+        }
+        if named {
+            if self.seat.admit(self.state.kv.applied()) {
+                self.effects.push_back(Effect::Event(Event::Admitted));
+            }
+            if self.observer.uplink().is_none() {
+                self.requests.want_session();
+            }
+        }
+        for peer in self.raft.damaged() {
+            self.introduce_to_damaged(&peer);
         }
     }
 }

@@ -1,8 +1,7 @@
-//! How a node starts, stops and halts, and how another state or other storage replaces its own.
+//! How a node starts, stops and halts.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
-use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use crate::bootstrap::{Bootstrap, BootstrapStatus};
@@ -10,7 +9,7 @@ use crate::engine::Engine;
 use crate::engine::autopilot::Autopilot;
 use crate::engine::clients::Clients;
 use crate::engine::disk::Disk;
-use crate::engine::disk::damaged::{NextIncarnation, take_reset_permission};
+use crate::engine::disk::damaged::NextIncarnation;
 use crate::engine::disk::opening::{Opener, origin};
 use crate::engine::observer::Feeds;
 use crate::engine::own::{EngineSettings, Own, OwnSeat, Phase};
@@ -18,23 +17,21 @@ use crate::engine::parts::parts;
 use crate::engine::peers::announced::Announced;
 use crate::engine::state::State;
 use crate::engine::state::reported::Reported;
-use crate::engine::wiring::recovery::{Recovery, check_healthy, nothing, restored, whole_state, why_nothing};
+use crate::engine::wiring::recovery::Recovery;
 use crate::fleet::handover::Departure;
-use crate::io::{Answer, DiskDone, DiskError, Effect, Event, Input, Request};
-use crate::kv::{Backup, Machine, Snapshot};
-use crate::mutants::{Mutant, is};
-use crate::offline::{NoRecovery, Recoverer};
+use crate::io::{Answer, DiskDone, DiskError, Effect, Event};
 use crate::prng::{Prng, Seed};
 use crate::raft::Raft;
 use crate::requests::{AdminRequests, PendingRequests};
 use crate::snapshot::Snapshots;
-use crate::store::{Opening, Origin};
+use crate::store::Opening;
 use crate::transport::{PeerState, Transport};
 use crate::types::{
-    Asker, CloseReason, ClusterId, Damage, Doubt, Error, Fault, Incarnation, Instant, OpId, Owner, Refusal,
-    Settings, StorageFault, StorageKind,
+    Asker, CloseReason, Doubt, Error, Fault, Incarnation, Instant, OpId, Refusal, Settings, StorageFault,
+    StorageKind,
 };
 
+// Starting.
 impl Engine {
     /// Opens a node. All random numbers come from `seed`, including the incarnation, so a real node needs a
     /// new seed at each start. The first turn is due at once.
@@ -93,7 +90,7 @@ impl Engine {
     }
 
     /// Changes the phase, and returns the former one. No other function does.
-    fn enter(&mut self, next: Phase) -> Phase {
+    pub(super) fn enter(&mut self, next: Phase) -> Phase {
         debug_assert!(self.phase.leads_to(&next), "no node goes from {:?} to {next:?}", self.phase);
         if next.is_ending()
             && let Some(replicas) = self.transport.replicas_mut()
@@ -110,22 +107,6 @@ impl Engine {
         self.bootstrap.begin(self.now);
         #[cfg(any(test, feature = "inspect"))]
         self.disk.found.get_or_insert_with(|| self.raft.durable_records());
-    }
-
-    /// Handles a completed disk operation.
-    pub(in crate::engine) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
-        self.disk.times.done(op, self.now);
-        let Phase::Opening(opener) = &mut self.phase else {
-            let waited = self.raft.store_mut().done(op, result);
-            return waited.into_iter().for_each(|took| self.raft.note_delay(took));
-        };
-        match opener.done(op, result) {
-            Ok(()) => {
-                self.report_reset();
-                self.continue_opening();
-            }
-            Err(fault) => self.storage_is_unusable(fault),
-        }
     }
 
     /// Completes the start once everything that was read is durable for this process run.
@@ -177,21 +158,28 @@ impl Engine {
         }
     }
 
-    /// Rewrites what is corrupted on the disk.
-    fn repair(&mut self) {
-        if let Some(corruption) = self.raft.store_mut().take_corruption() {
-            self.effects.push_back(Effect::Event(Event::Rotten(corruption)));
-        }
-        if self.snapshots.is_installing() {
-            // The rewritten log would start after another snapshot than the log in memory.
+    /// Lets this node found the cluster once its peers allow that.
+    pub(in crate::engine) fn check_bootstrap(&mut self) {
+        if self.raft.is_bootstrapped() || self.autopilot.discovery.is_some() {
             return;
         }
-        let bytes = self.raft.log().bytes();
-        if self.raft.store_mut().needs_rewriting(bytes) {
-            self.raft.rewrite_log();
+        let status = self.bootstrap.check(self.now, self.transport.peers());
+        if let Some(own) = self.raft.log().genesis().map(|genesis| genesis.cluster)
+            && self
+                .transport
+                .peers()
+                .any(|peer| matches!(peer.state, PeerState::InCluster(other) if other != own))
+        {
+            self.raft.drop_bootstrap();
         }
+        self.raft.allow_bootstrap(
+            status == BootstrapStatus::Allowed && !self.seat.is_reset && !self.settings.joins,
+        );
     }
+}
 
+// Disk operations. The driver performs them, and passes their results back as inputs.
+impl Engine {
     /// Collects the next disk operations.
     pub(in crate::engine) fn take_disk_ops(&mut self) {
         if self.settings.storage == StorageKind::Memory {
@@ -218,6 +206,40 @@ impl Engine {
         self.effects.extend(ops.into_iter().map(|(op, what)| Effect::Disk { op, what }));
     }
 
+    /// Handles a completed disk operation.
+    pub(in crate::engine) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
+        self.disk.times.done(op, self.now);
+        let Phase::Opening(opener) = &mut self.phase else {
+            let waited = self.raft.store_mut().done(op, result);
+            return waited.into_iter().for_each(|took| self.raft.note_delay(took));
+        };
+        match opener.done(op, result) {
+            Ok(()) => {
+                self.report_reset();
+                self.continue_opening();
+            }
+            Err(fault) => self.storage_is_unusable(fault),
+        }
+    }
+
+    /// Rewrites what is corrupted on the disk.
+    fn repair(&mut self) {
+        if let Some(corruption) = self.raft.store_mut().take_corruption() {
+            self.effects.push_back(Effect::Event(Event::Rotten(corruption)));
+        }
+        if self.snapshots.is_installing() {
+            // The rewritten log would start after another snapshot than the log in memory.
+            return;
+        }
+        let bytes = self.raft.log().bytes();
+        if self.raft.store_mut().needs_rewriting(bytes) {
+            self.raft.rewrite_log();
+        }
+    }
+}
+
+// Stopping and halting.
+impl Engine {
     /// Stops the node. It hands its role over first if it leaves, or uses discovery.
     pub(in crate::engine) fn end(&mut self, asker: Asker, departure: Departure) {
         match &mut self.phase {
@@ -299,14 +321,14 @@ impl Engine {
         self.halt(fault);
     }
 
-    fn halt(&mut self, fault: Fault) {
+    pub(super) fn halt(&mut self, fault: Fault) {
         self.close_requests(&Refusal::Halted(fault.clone()), Some(&fault));
         self.close(Phase::Halted(fault.clone()));
         self.effects.push_back(Effect::Halt { fault });
     }
 
     /// Ends all requests, except for those to stop.
-    fn close_requests(&mut self, refusal: &Refusal, fault: Option<&Fault>) {
+    pub(super) fn close_requests(&mut self, refusal: &Refusal, fault: Option<&Fault>) {
         self.requests.close(fault);
         self.observer.end_feed(parts!(self), &CloseReason::Stopping);
         self.state.close_watches(refusal, &mut self.requests);
@@ -321,322 +343,6 @@ impl Engine {
         self.transport.stop();
         for ticket in self.enter(last).into_tickets() {
             self.requests.answer(ticket, Answer::Stopped);
-        }
-    }
-
-    // Another state, or other members.
-
-    #[inline(always)]
-    pub(in crate::engine) fn note_cluster(&mut self) {
-        let genesis = self.raft.log().genesis().filter(|_| self.raft.is_bootstrapped());
-        if let Some(cluster) = genesis.map(|genesis| genesis.cluster) {
-            self.transport.set_cluster(cluster);
-            self.raft.store_mut().set_cluster(cluster);
-        }
-        self.transport.require_version(self.state.kv.level().protocol());
-    }
-
-    pub(in crate::engine) fn members_applied(&mut self) {
-        // For a former observer, neither term nor leader has changed.
-        self.slow_leaders.note_leader(parts!(self));
-        let Some(members) = self.state.kv.members() else { return };
-        if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {
-            self.transport.set_members(entry.index, members.clone());
-        }
-        self.snapshots.members_applied(&self.own.id, &self.raft, &self.state.kv);
-        let named = members.names(&self.own.id, self.own.incarnation);
-        if self.seat.admitted && !named {
-            if members.has_replaced(&self.own.id, self.own.incarnation) {
-                self.raft.fail(Fault::Superseded);
-            }
-            // A later entry may add the node again. If none does, the other members will report the
-            // removal.
-            self.seat.admitted = false;
-            if members.member(&self.own.id).is_none() && self.observer.uplink().is_none() {
-                self.requests.session_ended();
-            }
-        }
-        if named {
-            if self.seat.admit(self.state.kv.applied()) {
-                self.effects.push_back(Effect::Event(Event::Admitted));
-            }
-            if self.observer.uplink().is_none() {
-                self.requests.want_session();
-            }
-        }
-        for peer in self.raft.damaged() {
-            self.introduce_to_damaged(&peer);
-        }
-    }
-
-    /// Handles messages about snapshots. An error means that the sender of the last message violated the
-    /// protocol.
-    #[cold]
-    pub(in crate::engine) fn handle_snapshot_messages(&mut self) -> Result<(), CloseReason> {
-        for word in self.raft.take_snapshot_messages() {
-            if self.snapshots.receive_message(word, &mut self.raft, &mut self.state.kv, &mut self.requests)? {
-                self.state_replaced();
-            }
-        }
-        Ok(())
-    }
-
-    /// Passes an input to the observer, and installs the snapshots that it completes.
-    #[cold]
-    pub(in crate::engine) fn pass_to_observer(&mut self, input: Input) {
-        let Some(conn) = self.observer.take_input(parts!(self), input) else { return };
-        while let Some(snapshot) = self.observer.receive(parts!(self), conn) {
-            self.transport.set_cluster(snapshot.genesis.cluster);
-            if self.snapshots.install_fed(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests) {
-                self.state_replaced();
-            }
-        }
-    }
-
-    /// Installs a snapshot that this node has made itself, once it is durable.
-    fn install(&mut self, snapshot: Snapshot) {
-        if self.snapshots.install(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests) {
-            self.state_replaced();
-        }
-    }
-
-    /// Lets this node found the cluster once its peers allow that.
-    pub(in crate::engine) fn check_bootstrap(&mut self) {
-        if self.raft.is_bootstrapped() || self.autopilot.discovery.is_some() {
-            return;
-        }
-        let status = self.bootstrap.check(self.now, self.transport.peers());
-        if let Some(own) = self.raft.log().genesis().map(|genesis| genesis.cluster)
-            && self
-                .transport
-                .peers()
-                .any(|peer| matches!(peer.state, PeerState::InCluster(other) if other != own))
-        {
-            self.raft.drop_bootstrap();
-        }
-        self.raft.allow_bootstrap(
-            status == BootstrapStatus::Allowed && !self.seat.is_reset && !self.settings.joins,
-        );
-    }
-
-    /// Continues to write snapshots to the disk.
-    pub(in crate::engine) fn write_snapshots(&mut self) {
-        if let Some(volume) = self.disk.volume {
-            self.raft.store_mut().set_volume(volume, self.state.kv.snapshot_bytes());
-        }
-        if self.snapshots.had_no_room(&self.raft) {
-            self.recovery_has_no_room();
-        }
-        if self.snapshots.write(&mut self.raft, &mut self.state.kv, &mut self.requests) {
-            self.state_replaced();
-        }
-        self.snapshots.finish(&mut self.raft, &self.state.kv, &mut self.requests);
-    }
-
-    /// Handles the replacement of the state by a snapshot, which includes the results of pending writes.
-    pub(in crate::engine) fn state_replaced(&mut self) {
-        self.note_cluster();
-        self.state.clock.follow(&self.raft, &self.state.kv);
-        if self.observer.uplink().is_none() && !is(Mutant::AbsorbedWritesForgotten) {
-            let own =
-                Owner { node: self.own.id.clone(), incarnation: self.own.incarnation, boot: self.own.boot };
-            self.requests.absorbed(&self.state.kv, &own);
-        }
-        // If the session has ended but the node is a member again, it requests a new one.
-        self.members_applied();
-        self.reported.resync_pending = true;
-        self.report_resync();
-    }
-
-    // A node with damaged files.
-
-    /// Stops taking part in the cluster. The cluster id comes from the superblock.
-    fn enter_damaged_state(
-        &mut self,
-        damage: Damage,
-        cluster: Option<ClusterId>,
-        next: Box<NextIncarnation>,
-    ) {
-        let fault = Fault::Storage(StorageFault::Damaged(damage.clone()));
-        self.close_requests(&Refusal::Damaged(damage.clone()), Some(&fault));
-        self.effects.push_back(Effect::Event(Event::Damaged(damage.clone())));
-        self.transport.set_ready_as_damaged(self.own.incarnation, cluster);
-        self.enter(Phase::Damaged(damage, next));
-        if is(Mutant::BeginsAnewUnasked) {
-            self.restart_with(Opening::reset);
-        }
-    }
-
-    /// Resets the storage if a leader has permitted that: all former files are quarantined, and the node gets a new
-    /// incarnation.
-    pub(in crate::engine) fn reset_if_permitted(&mut self) {
-        if take_reset_permission(&mut self.transport) && self.recovery.salvaging.is_none() {
-            self.restart_with(Opening::reset);
-        }
-    }
-
-    /// Resets a replica that has no place in its cluster: its files are damaged, or that cluster is gone.
-    #[cold]
-    pub(in crate::engine) fn reset_outsider(&mut self) {
-        if self.phase.is_damaged() {
-            return self.restart_with(Opening::reset);
-        }
-        let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
-        parts!(self).decide(
-            "sets its data aside, since its cluster is gone and the name leads to a recovered one".into(),
-        );
-        self.observer.leave_observed_cluster(parts!(self));
-        self.snapshots.close(&Refusal::NoQuorum { why: "the cluster is gone".into() }, &mut self.requests);
-        let prng = self.transport.fork_prng();
-        self.restart(Box::new(NextIncarnation { settings, prng }), Opening::reset);
-        self.transport.forget_cluster();
-    }
-
-    /// Restarts a damaged node. Its requests have ended.
-    fn restart_with(&mut self, open: fn(Origin, u64) -> Opening) {
-        let Phase::Damaged(_, next_incarnation) = &mut self.phase else { return };
-        let next_incarnation = next_incarnation.clone();
-        // Answers that are already decided still have to be sent.
-        while let Some((asker, answer)) = self.requests.next_answer() {
-            self.pass_on(asker, answer);
-        }
-        self.observer.end_feed(parts!(self), &CloseReason::Starting);
-        let counted = self.requests.metrics;
-        self.requests = PendingRequests::new(&next_incarnation.settings);
-        self.requests.metrics = counted;
-        self.requests.wake(self.now);
-        self.restart(next_incarnation, open);
-    }
-
-    /// Restarts the node within this process, with a new boot id and an opening created by `open`.
-    fn restart(&mut self, mut next_incarnation: Box<NextIncarnation>, open: fn(Origin, u64) -> Opening) {
-        let NextIncarnation { settings, prng } = &mut *next_incarnation;
-        let incarnation = Incarnation::new(prng.next_u128(), settings.level());
-        let origin = origin(settings, incarnation, prng);
-        (self.own.boot, self.own.incarnation) = (prng.next_u128(), incarnation);
-        self.raft = Raft::new(settings, incarnation, prng.fork());
-        self.state.kv = Machine::default();
-        self.bootstrap = Bootstrap::new(settings.founding_grace);
-        self.snapshots = Snapshots::new(settings);
-        self.snapshots.wake(self.now);
-        self.reported.restart();
-        (self.seat, self.announced, self.revision_ages, self.peer_facts, self.rosters, self.slow_leaders) =
-            Default::default();
-        #[cfg(any(test, feature = "inspect"))]
-        {
-            self.disk.found = None;
-        }
-        self.transport.restart(self.own.boot, CloseReason::Starting);
-        if settings.storage == StorageKind::Memory {
-            self.transport.set_ready(incarnation);
-            return self.begin();
-        }
-        let mut opening = open(origin, self.disk.next_op);
-        opening.wake(self.now);
-        self.enter(Phase::Opening(Box::new(Opener::new(opening, next_incarnation))));
-    }
-
-    /// Reports a completed reset.
-    fn report_reset(&mut self) {
-        let Phase::Opening(opener) = &mut self.phase else { return };
-        // A recovery has its own report.
-        if let Some(completed_reset) =
-            opener.opening.take_completed_reset().filter(|completed_reset| !completed_reset.goes_on)
-        {
-            let set_aside = completed_reset.set_aside;
-            self.effects
-                .push_back(Effect::Event(Event::BegunAnew { set_aside, under: completed_reset.under }));
-        }
-    }
-
-    // Recovery: the node goes on alone, as a new cluster.
-
-    pub(in crate::engine) fn recover(&mut self, ticket: Asker, deadline: Instant) {
-        if let Phase::Damaged(_, next_incarnation) = &mut self.phase {
-            if self.recovery.salvaging.is_some() {
-                let refusal = nothing("it is being done already");
-                return self.requests.refuse(ticket, &Request::Recover, refusal);
-            }
-            let recoverer = Recoverer::numbered_from(self.disk.next_op, &mut next_incarnation.prng)
-                .at(self.recovery.date);
-            self.recovery.salvaging = Some(Box::new(recoverer));
-            self.recovery.begin(ticket, deadline, None);
-            self.observer.abandon_feed(parts!(self));
-            return self.transport.close_all(&CloseReason::Starting);
-        }
-        let whole = check_healthy(self)
-            .and_then(|()| whole_state(&self.own, &self.raft, &self.state.kv, self.recovery.date));
-        let (snapshot, report) = match whole {
-            Ok(whole) => whole,
-            Err(refusal) => return self.requests.refuse(ticket, &Request::Recover, refusal),
-        };
-        self.observer.abandon_feed(parts!(self));
-        self.transport.close_all(&CloseReason::Starting);
-        self.deliver_all();
-        // These requests were for the former cluster.
-        let why = "this node was recovered alone, and the request was for its former cluster".into();
-        self.admin.close(&Refusal::NoQuorum { why }, &mut self.requests);
-        self.recovery.begin(ticket, deadline, Some(report));
-        self.install(snapshot);
-    }
-
-    /// Starts a new single-node cluster with the keys of a backup. Only a new node can do that.
-    pub(in crate::engine) fn restore(
-        &mut self,
-        ticket: Asker,
-        backup: Backup,
-        above: u64,
-        deadline: Instant,
-    ) {
-        let is_new = !self.phase.is_opening()
-            && !self.raft.is_bootstrapped()
-            && !self.recovery.is_under_way()
-            && !self.snapshots.is_installing();
-        let restored = if is_new {
-            restored(&self.own, &self.raft, self.settings.storage, backup, above, self.recovery.date)
-        } else {
-            Err(nothing("a backup is restored by a new node, and this one is starting, or has data"))
-        };
-        match restored {
-            Ok((snapshot, report)) => {
-                self.observer.abandon_feed(parts!(self));
-                self.recovery.begin(ticket, deadline, Some(report));
-                self.install(snapshot);
-            }
-            Err(refusal) => self.requests.answer(ticket, Answer::Recovered(Err(refusal.into()))),
-        }
-    }
-
-    /// Handles a completed disk operation of a damaged node.
-    pub(in crate::engine) fn salvage_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
-        self.disk.times.done(op, self.now);
-        match self.recovery.disk_done(op, result) {
-            Ok(false) => {}
-            Ok(true) => self.restart_with(Opening::resumed),
-            Err(NoRecovery::Storage(fault @ StorageFault::Failed { .. })) => self.halt(Fault::Storage(fault)),
-            Err(why) => {
-                self.recovery.close(why_nothing(why), &mut self.requests);
-                self.transport.set_ready(self.own.incarnation);
-            }
-        }
-    }
-
-    /// Links to other nodes again once the recovered state has replaced the log.
-    #[inline]
-    pub(in crate::engine) fn finish_recovery(&mut self) {
-        if self.recovery.is_under_way() && self.recovery.finish(self.state.kv.applied(), &mut self.requests) {
-            self.transport.set_ready(self.own.incarnation);
-            self.raft.continue_alone();
-        }
-    }
-
-    /// Ends a recovery that has no room on the disk. The node is unchanged and links to the others again.
-    /// It does not retry by itself: once there is room, the others may be back, and then recovering alone
-    /// would be wrong.
-    pub(in crate::engine) fn recovery_has_no_room(&mut self) {
-        if self.recovery.close(nothing(&NoRecovery::Full.to_string()), &mut self.requests) {
-            self.snapshots.cancel_install();
-            self.transport.set_ready(self.own.incarnation);
         }
     }
 }

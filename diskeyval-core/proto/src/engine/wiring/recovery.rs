@@ -17,16 +17,18 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::client::Uplink;
 use crate::engine::Engine;
-use crate::engine::own::Own;
-use crate::io::{Answer, DiskDone, DiskError, Recovery as Report};
+use crate::engine::own::{Own, Phase};
+use crate::engine::parts::parts;
+use crate::io::{Answer, DiskDone, DiskError, Recovery as Report, Request};
 use crate::kv::{Backup, Machine, Snapshot};
 use crate::mutants::{Mutant, is};
 use crate::offline::{NoRecovery, Recoverer};
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
+use crate::store::Opening;
 use crate::types::{
-    Asker, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index, Instant, OpId, Refusal,
-    StorageKind, Succession, Term, Timer,
+    Asker, CloseReason, ClusterId, Deadline, Doubt, Entry, EntryId, Error, Fault, Index, Instant, OpId,
+    Refusal, StorageFault, StorageKind, Succession, Term, Timer,
 };
 
 /// The recovery in progress, if any.
@@ -113,6 +115,97 @@ impl Recovery {
     }
 }
 
+impl Engine {
+    pub(in crate::engine) fn recover(&mut self, ticket: Asker, deadline: Instant) {
+        if let Phase::Damaged(_, next_incarnation) = &mut self.phase {
+            if self.recovery.salvaging.is_some() {
+                let refusal = nothing("it is being done already");
+                return self.requests.refuse(ticket, &Request::Recover, refusal);
+            }
+            let recoverer = Recoverer::numbered_from(self.disk.next_op, &mut next_incarnation.prng)
+                .at(self.recovery.date);
+            self.recovery.salvaging = Some(Box::new(recoverer));
+            self.recovery.begin(ticket, deadline, None);
+            self.observer.abandon_feed(parts!(self));
+            return self.transport.close_all(&CloseReason::Starting);
+        }
+        let whole = check_healthy(self)
+            .and_then(|()| whole_state(&self.own, &self.raft, &self.state.kv, self.recovery.date));
+        let (snapshot, report) = match whole {
+            Ok(whole) => whole,
+            Err(refusal) => return self.requests.refuse(ticket, &Request::Recover, refusal),
+        };
+        self.observer.abandon_feed(parts!(self));
+        self.transport.close_all(&CloseReason::Starting);
+        self.deliver_all();
+        // These requests were for the former cluster.
+        let why = "this node was recovered alone, and the request was for its former cluster".into();
+        self.admin.close(&Refusal::NoQuorum { why }, &mut self.requests);
+        self.recovery.begin(ticket, deadline, Some(report));
+        self.install(snapshot);
+    }
+
+    /// Starts a new single-node cluster with the keys of a backup. Only a new node can do that.
+    pub(in crate::engine) fn restore(
+        &mut self,
+        ticket: Asker,
+        backup: Backup,
+        above: u64,
+        deadline: Instant,
+    ) {
+        let is_new = !self.phase.is_opening()
+            && !self.raft.is_bootstrapped()
+            && !self.recovery.is_under_way()
+            && !self.snapshots.is_installing();
+        let restored = if is_new {
+            restored(&self.own, &self.raft, self.settings.storage, backup, above, self.recovery.date)
+        } else {
+            Err(nothing("a backup is restored by a new node, and this one is starting, or has data"))
+        };
+        match restored {
+            Ok((snapshot, report)) => {
+                self.observer.abandon_feed(parts!(self));
+                self.recovery.begin(ticket, deadline, Some(report));
+                self.install(snapshot);
+            }
+            Err(refusal) => self.requests.answer(ticket, Answer::Recovered(Err(refusal.into()))),
+        }
+    }
+
+    /// Handles a completed disk operation of a damaged node.
+    pub(in crate::engine) fn salvage_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
+        self.disk.times.done(op, self.now);
+        match self.recovery.disk_done(op, result) {
+            Ok(false) => {}
+            Ok(true) => self.restart_with(Opening::resumed),
+            Err(NoRecovery::Storage(fault @ StorageFault::Failed { .. })) => self.halt(Fault::Storage(fault)),
+            Err(why) => {
+                self.recovery.close(why_nothing(why), &mut self.requests);
+                self.transport.set_ready(self.own.incarnation);
+            }
+        }
+    }
+
+    /// Links to other nodes again once the recovered state has replaced the log.
+    #[inline]
+    pub(in crate::engine) fn finish_recovery(&mut self) {
+        if self.recovery.is_under_way() && self.recovery.finish(self.state.kv.applied(), &mut self.requests) {
+            self.transport.set_ready(self.own.incarnation);
+            self.raft.continue_alone();
+        }
+    }
+
+    /// Ends a recovery that has no room on the disk. The node is unchanged and links to the others again.
+    /// It does not retry by itself: once there is room, the others may be back, and then recovering alone
+    /// would be wrong.
+    pub(in crate::engine) fn recovery_has_no_room(&mut self) {
+        if self.recovery.close(nothing(&NoRecovery::Full.to_string()), &mut self.requests) {
+            self.snapshots.cancel_install();
+            self.transport.set_ready(self.own.incarnation);
+        }
+    }
+}
+
 /// Returns a new cluster id. It is unique, because it depends on the random boot id and the end of the log.
 fn next_cluster(own: &Own, raft: &Raft) -> ClusterId {
     let last = u128::from(raft.log().last().index.0);
@@ -121,7 +214,7 @@ fn next_cluster(own: &Own, raft: &Raft) -> ClusterId {
 }
 
 /// Returns the state after all log entries, as snapshot of a single-node cluster.
-pub(in crate::engine) fn whole_state(
+fn whole_state(
     own: &Own,
     raft: &Raft,
     kv: &Machine,
@@ -161,7 +254,7 @@ pub(in crate::engine) fn whole_state(
 }
 
 /// Returns the state of a backup, as snapshot of a single-node cluster.
-pub(in crate::engine) fn restored(
+fn restored(
     own: &Own,
     raft: &Raft,
     storage: StorageKind,
@@ -197,7 +290,7 @@ pub(in crate::engine) fn restored(
 }
 
 /// Returns an error if a node without damaged files cannot recover alone, or does not have to.
-pub(in crate::engine) fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
+fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
     let raft = &engine.raft;
     let nothing = |why: &str| Err(nothing(why));
     let is_alone = || raft.configuration().is_majority(0, |id| *id == engine.own.id);
@@ -220,7 +313,7 @@ pub(in crate::engine) fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
 }
 
 /// Returns the refusal for damaged files from which nothing can be recovered.
-pub(in crate::engine) fn why_nothing(why: NoRecovery) -> Refusal {
+fn why_nothing(why: NoRecovery) -> Refusal {
     match why {
         full_or_unverified @ (NoRecovery::Full | NoRecovery::Storage(_)) => {
             nothing(&full_or_unverified.to_string())
@@ -232,6 +325,6 @@ pub(in crate::engine) fn why_nothing(why: NoRecovery) -> Refusal {
     }
 }
 
-pub(in crate::engine) fn nothing(why: &str) -> Refusal {
+fn nothing(why: &str) -> Refusal {
     Refusal::NothingToRecover { why: why.to_string() }
 }

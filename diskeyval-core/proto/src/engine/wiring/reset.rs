@@ -1,0 +1,121 @@
+//! Resets a node within its process: its files are quarantined, and it starts again with a new incarnation and an empty log.
+//!
+//! That happens to a node with damaged files (`disk/damaged.rs` has the rules), and to a replica whose cluster is gone.
+
+use alloc::boxed::Box;
+
+use crate::bootstrap::Bootstrap;
+use crate::engine::Engine;
+use crate::engine::disk::damaged::{NextIncarnation, take_reset_permission};
+use crate::engine::disk::opening::{Opener, origin};
+use crate::engine::own::Phase;
+use crate::engine::parts::parts;
+use crate::io::{Effect, Event};
+use crate::kv::Machine;
+use crate::mutants::{Mutant, is};
+use crate::raft::Raft;
+use crate::requests::PendingRequests;
+use crate::snapshot::Snapshots;
+use crate::store::{Opening, Origin};
+use crate::types::{CloseReason, ClusterId, Damage, Fault, Incarnation, Refusal, StorageFault, StorageKind};
+
+impl Engine {
+    /// Stops taking part in the cluster. The cluster id comes from the superblock.
+    pub(super) fn enter_damaged_state(
+        &mut self,
+        damage: Damage,
+        cluster: Option<ClusterId>,
+        next: Box<NextIncarnation>,
+    ) {
+        let fault = Fault::Storage(StorageFault::Damaged(damage.clone()));
+        self.close_requests(&Refusal::Damaged(damage.clone()), Some(&fault));
+        self.effects.push_back(Effect::Event(Event::Damaged(damage.clone())));
+        self.transport.set_ready_as_damaged(self.own.incarnation, cluster);
+        self.enter(Phase::Damaged(damage, next));
+        if is(Mutant::BeginsAnewUnasked) {
+            self.restart_with(Opening::reset);
+        }
+    }
+
+    /// Resets the storage if a leader has permitted that: all former files are quarantined, and the node gets a new
+    /// incarnation.
+    pub(in crate::engine) fn reset_if_permitted(&mut self) {
+        if take_reset_permission(&mut self.transport) && self.recovery.salvaging.is_none() {
+            self.restart_with(Opening::reset);
+        }
+    }
+
+    /// Resets a replica that has no place in its cluster: its files are damaged, or that cluster is gone.
+    #[cold]
+    pub(in crate::engine) fn reset_outsider(&mut self) {
+        if self.phase.is_damaged() {
+            return self.restart_with(Opening::reset);
+        }
+        let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
+        parts!(self).decide(
+            "sets its data aside, since its cluster is gone and the name leads to a recovered one".into(),
+        );
+        self.observer.leave_observed_cluster(parts!(self));
+        self.snapshots.close(&Refusal::NoQuorum { why: "the cluster is gone".into() }, &mut self.requests);
+        let prng = self.transport.fork_prng();
+        self.restart(Box::new(NextIncarnation { settings, prng }), Opening::reset);
+        self.transport.forget_cluster();
+    }
+
+    /// Restarts a damaged node. Its requests have ended.
+    pub(super) fn restart_with(&mut self, open: fn(Origin, u64) -> Opening) {
+        let Phase::Damaged(_, next_incarnation) = &mut self.phase else { return };
+        let next_incarnation = next_incarnation.clone();
+        // Answers that are already decided still have to be sent.
+        while let Some((asker, answer)) = self.requests.next_answer() {
+            self.pass_on(asker, answer);
+        }
+        self.observer.end_feed(parts!(self), &CloseReason::Starting);
+        let counted = self.requests.metrics;
+        self.requests = PendingRequests::new(&next_incarnation.settings);
+        self.requests.metrics = counted;
+        self.requests.wake(self.now);
+        self.restart(next_incarnation, open);
+    }
+
+    /// Restarts the node within this process, with a new boot id and an opening created by `open`.
+    fn restart(&mut self, mut next_incarnation: Box<NextIncarnation>, open: fn(Origin, u64) -> Opening) {
+        let NextIncarnation { settings, prng } = &mut *next_incarnation;
+        let incarnation = Incarnation::new(prng.next_u128(), settings.level());
+        let origin = origin(settings, incarnation, prng);
+        (self.own.boot, self.own.incarnation) = (prng.next_u128(), incarnation);
+        self.raft = Raft::new(settings, incarnation, prng.fork());
+        self.state.kv = Machine::default();
+        self.bootstrap = Bootstrap::new(settings.founding_grace);
+        self.snapshots = Snapshots::new(settings);
+        self.snapshots.wake(self.now);
+        self.reported.restart();
+        (self.seat, self.announced, self.revision_ages, self.peer_facts, self.rosters, self.slow_leaders) =
+            Default::default();
+        #[cfg(any(test, feature = "inspect"))]
+        {
+            self.disk.found = None;
+        }
+        self.transport.restart(self.own.boot, CloseReason::Starting);
+        if settings.storage == StorageKind::Memory {
+            self.transport.set_ready(incarnation);
+            return self.begin();
+        }
+        let mut opening = open(origin, self.disk.next_op);
+        opening.wake(self.now);
+        self.enter(Phase::Opening(Box::new(Opener::new(opening, next_incarnation))));
+    }
+
+    /// Reports a completed reset.
+    pub(super) fn report_reset(&mut self) {
+        let Phase::Opening(opener) = &mut self.phase else { return };
+        // A recovery has its own report.
+        if let Some(completed_reset) =
+            opener.opening.take_completed_reset().filter(|completed_reset| !completed_reset.goes_on)
+        {
+            let set_aside = completed_reset.set_aside;
+            self.effects
+                .push_back(Effect::Event(Event::BegunAnew { set_aside, under: completed_reset.under }));
+        }
+    }
+}

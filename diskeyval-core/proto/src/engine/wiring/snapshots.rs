@@ -1,0 +1,70 @@
+//! Writes snapshots, and installs the snapshots that replace the state: from a leader, from an observer's member, or from a recovery.
+
+use crate::engine::Engine;
+use crate::engine::parts::parts;
+use crate::io::Input;
+use crate::kv::Snapshot;
+use crate::mutants::{Mutant, is};
+use crate::types::{CloseReason, Owner};
+
+impl Engine {
+    /// Handles messages about snapshots. An error means that the sender of the last message violated the
+    /// protocol.
+    #[cold]
+    pub(in crate::engine) fn handle_snapshot_messages(&mut self) -> Result<(), CloseReason> {
+        for word in self.raft.take_snapshot_messages() {
+            if self.snapshots.receive_message(word, &mut self.raft, &mut self.state.kv, &mut self.requests)? {
+                self.state_replaced();
+            }
+        }
+        Ok(())
+    }
+
+    /// Passes an input to the observer, and installs the snapshots that it completes.
+    #[cold]
+    pub(in crate::engine) fn pass_to_observer(&mut self, input: Input) {
+        let Some(conn) = self.observer.take_input(parts!(self), input) else { return };
+        while let Some(snapshot) = self.observer.receive(parts!(self), conn) {
+            self.transport.set_cluster(snapshot.genesis.cluster);
+            if self.snapshots.install_fed(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests) {
+                self.state_replaced();
+            }
+        }
+    }
+
+    /// Installs a snapshot that this node has made itself, once it is durable.
+    pub(super) fn install(&mut self, snapshot: Snapshot) {
+        if self.snapshots.install(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests) {
+            self.state_replaced();
+        }
+    }
+
+    /// Continues to write snapshots to the disk.
+    pub(in crate::engine) fn write_snapshots(&mut self) {
+        if let Some(volume) = self.disk.volume {
+            self.raft.store_mut().set_volume(volume, self.state.kv.snapshot_bytes());
+        }
+        if self.snapshots.had_no_room(&self.raft) {
+            self.recovery_has_no_room();
+        }
+        if self.snapshots.write(&mut self.raft, &mut self.state.kv, &mut self.requests) {
+            self.state_replaced();
+        }
+        self.snapshots.finish(&mut self.raft, &self.state.kv, &mut self.requests);
+    }
+
+    /// Handles the replacement of the state by a snapshot, which includes the results of pending writes.
+    pub(in crate::engine) fn state_replaced(&mut self) {
+        self.note_cluster();
+        self.state.clock.follow(&self.raft, &self.state.kv);
+        if self.observer.uplink().is_none() && !is(Mutant::AbsorbedWritesForgotten) {
+            let own =
+                Owner { node: self.own.id.clone(), incarnation: self.own.incarnation, boot: self.own.boot };
+            self.requests.absorbed(&self.state.kv, &own);
+        }
+        // If the session has ended but the node is a member again, it requests a new one.
+        self.members_applied();
+        self.reported.resync_pending = true;
+        self.report_resync();
+    }
+}
