@@ -21,7 +21,6 @@ use core::time::Duration;
 
 use crate::bootstrap::Bootstrap;
 use crate::io::{Answer, Effect, Input};
-use crate::mutants::{Mutant, is};
 use crate::raft::Raft;
 use crate::requests::{AdminRequests, PendingRequests};
 use crate::snapshot::Snapshots;
@@ -393,11 +392,7 @@ impl Engine {
             self.take_disk_ops();
         } else if !self.is_over() {
             self.check_bootstrap();
-            // This comes before the election timer. Otherwise the node would become leader and step down in
-            // the same turn.
-            if !is(Mutant::RecoveredStepsDown) {
-                self.finish_recovery();
-            }
+            self.finish_recovery_before_election();
             if self.slow_leaders.deadline().is_some_and(|at| at <= self.now) {
                 self.slow_leaders.run_round(parts!(self));
             }

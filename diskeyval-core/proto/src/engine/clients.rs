@@ -19,7 +19,7 @@ use bytes::Bytes;
 
 use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::requests::{PendingRequests, Watches};
 use crate::transport::client_wire::{MOST_PAGES, Rejection};
 use crate::transport::{
@@ -321,12 +321,6 @@ impl Clients {
         }
         let is_watch = matches!(what, ClientQuestion::Watch { .. });
         self.check_count(conn, is_watch)?;
-        // A state that is older than what the client has seen elsewhere would lead it back.
-        let fresh = |read| match Read::from(read) {
-            Read::Local if server.kv.applied().0 < seen && !is(Mutant::SeenIgnored) => Read::Linearizable,
-            Read::Local if server.is_loading => Read::Linearizable,
-            read => read,
-        };
         let refused = |why: String| Failure::Refused(why, false);
         let page = match what {
             ClientQuestion::Scan { .. } => Some(Worth::Begun),
@@ -347,15 +341,15 @@ impl Clients {
                 keys.iter()
                     .try_for_each(|key| server.check_reads(conn, &KeyRange::one(key.clone())))
                     .map_err(refused)?;
-                Request::LookUp(keys, fresh(read))
+                Request::LookUp(keys, server.read_mode(read.into(), seen))
             }
             ClientQuestion::Get { key, read } => {
-                let read = fresh(read);
+                let read = server.read_mode(read.into(), seen);
                 server.check_reads(conn, &KeyRange::one(key.clone())).map_err(refused)?;
                 Request::Get { key, read }
             }
             ClientQuestion::Scan { scan, read } => {
-                let read = fresh(read);
+                let read = server.read_mode(read.into(), seen);
                 let scan = Scan::from(scan);
                 server.check_reads(conn, scan.range()).map_err(refused)?;
                 Request::Scan { scan: Box::new(scan), read }
@@ -499,6 +493,17 @@ impl Clients {
 }
 
 impl Server<'_> {
+    /// Returns how a read is served. A local read becomes linearizable if this node is still loading, or has not applied the revision
+    /// that the client has `seen` elsewhere: the client must not go back in time.
+    fn read_mode(&self, requested: Read, seen: u64) -> Read {
+        if requested != Read::Local {
+            return requested;
+        }
+        let is_behind_client = self.kv.applied().0 < seen;
+        mutate!(is_behind_client, SeenIgnored => false);
+        if is_behind_client || self.is_loading { Read::Linearizable } else { Read::Local }
+    }
+
     fn answer(&mut self, conn: ConnId, question: u64, answer: Result<ClientReply, Failure>) {
         let applied = self.kv.applied().0;
         self.transport.clients.answer(conn, ClientMessage::Answer { question, applied, answer });

@@ -88,13 +88,16 @@ impl KeptScans {
         while let Some((count, first, number)) = self.first_of(conn) {
             let is_old = self.pages.get(&number).is_none_or(|kept| now.since(kept.since) >= KEPT_AT_LEAST);
             let needs_room = count >= MOST || (count >= MANY && is_old);
-            let makes_room = needs_room.then_some(first == Worth::Begun || is_old);
-            mutate!(makes_room, NewScanDropsTheOldest => Some(true));
-            match makes_room {
-                None => break,
-                Some(false) => return Err(NoRoom),
-                Some(true) => _ = self.remove(number),
+            mutate!(needs_room, NewScanDropsTheOldest => true);
+            if !needs_room {
+                break;
             }
+            let may_drop = first == Worth::Begun || is_old;
+            mutate!(may_drop, NewScanDropsTheOldest => true);
+            if !may_drop {
+                return Err(NoRoom);
+            }
+            self.remove(number);
         }
         self.last += 1;
         if let Some(view) = scan.view() {

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Asked, Clients, Server};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::transport::Failure;
 use crate::types::{
     Asker, Batch, ClientKey, ClientWrite, ConnId, LeaseAction, LeaseId, MAX_OPERATIONS, Op, Operations,
@@ -60,8 +60,8 @@ impl Server<'_> {
     fn former_sessions(&self, conn: ConnId) -> Vec<LeaseId> {
         let key = self.transport.clients.client(conn).filter(|(name, key)| key.is_instance_of(name));
         let Some((_, key)) = key else { return Vec::new() };
-        let mut former = self.kv.expiries().without_keys(|owner| key.replaces(ClientKey(owner)));
-        former.retain(|_| !is(Mutant::FormerInstanceKeepsItsSession));
+        let former = self.kv.expiries().without_keys(|owner| key.replaces(ClientKey(owner)));
+        mutate!(former, FormerInstanceKeepsItsSession => Vec::new());
         former
     }
 

@@ -4,7 +4,7 @@ use crate::engine::Engine;
 use crate::engine::parts::parts;
 use crate::io::{Change, Effect, Event};
 use crate::kv::Applied;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{Fault, Payload, Update};
 
 /// What was applied in a pass.
@@ -57,7 +57,9 @@ impl Engine {
                 write.floor = write.seq;
             }
             advance = advance.max(if payload.is_write() { Advance::Writes } else { Advance::Other });
-            if matches!(payload, Payload::Noop) && !is(Mutant::PauseOutlivesElection) {
+            let establishes_leader = matches!(payload, Payload::Noop);
+            mutate!(establishes_leader, PauseOutlivesElection => false);
+            if establishes_leader {
                 self.requests.leader_is_established();
             }
             match self.state.apply(index, payload, &self.raft) {
@@ -105,12 +107,19 @@ impl Engine {
     }
 
     fn report_update(&mut self, update: Update, is_silent: bool) {
-        let follows = matches!(self.effects.back(), Some(Effect::Event(Event::Change(_))));
-        if self.reported.listening && !is_silent && !(follows && is(Mutant::EventsMerged)) {
-            self.effects.push_back(Effect::Event(Event::Change(Change::from(&update))));
+        if self.reported.listening && !is_silent {
+            self.report_change(&update);
         }
         self.state.handovers.note(&update, &self.state.kv);
         self.state.watches.history.push(update);
+    }
+
+    #[inline]
+    fn report_change(&mut self, update: &Update) {
+        if matches!(self.effects.back(), Some(Effect::Event(Event::Change(_)))) && is(Mutant::EventsMerged) {
+            return;
+        }
+        self.effects.push_back(Effect::Event(Event::Change(Change::from(update))));
     }
 
     /// Reports one `Resync` in place of all changes before, once this node serves and has applied

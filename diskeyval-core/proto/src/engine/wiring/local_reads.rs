@@ -8,7 +8,7 @@ use crate::engine::Engine;
 use crate::engine::own::Phase;
 use crate::io::{Answer, Read, Request};
 use crate::kv::{Keys, View};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::requests::check_part;
 use crate::types::{Error, Index, Instant, Versioned};
 
@@ -28,7 +28,9 @@ impl Reader {
         let is_allowed = match read {
             Read::Local => true,
             Read::Lease => {
-                self.lease_until.is_some_and(|until| now() < until || is(Mutant::ReaderOutlivesLease))
+                let has_lease = self.lease_until.is_some_and(|until| now() < until);
+                mutate!(has_lease, ReaderOutlivesLease => self.lease_until.is_some());
+                has_lease
             }
             Read::Linearizable => false,
         };

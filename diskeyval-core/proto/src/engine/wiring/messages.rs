@@ -13,7 +13,7 @@ use crate::engine::parts::parts;
 use crate::engine::state::quota::OverQuota;
 use crate::engine::state::room::{check_reserve, check_room};
 use crate::io::{Effect, Event};
-use crate::mutants::{Mutant, is, is_armed};
+use crate::mutants::{Mutant, is, is_armed, mutate};
 use crate::raft::{LevelError, ReconfigureError, Requester, TransferError};
 use crate::requests::{AdminAction, AdminError, Route, check_size, check_voters};
 use crate::transport::{Service, WriteRejection};
@@ -65,11 +65,21 @@ impl Engine {
     pub(in crate::engine) fn serve(&mut self, from: &NodeId, service: Service, payload: Bytes) {
         // A provisional peer may only exchange consensus messages. A leader, which could grant any of these
         // requests, knows all members and needs no provisional link.
-        if service.is_asked_of_a_leader()
-            && self.transport.is_provisional(from)
-            && !is(Mutant::GuestsAreServed)
-        {
+        let is_forbidden = service.is_asked_of_a_leader() && self.transport.is_provisional(from);
+        mutate!(is_forbidden, GuestsAreServed => false);
+        if is_forbidden {
             return;
+        }
+        if let Service::ReadAt { question, index } = service
+            && is_armed(Mutant::AnyAnswerToAnyQuestion)
+        {
+            return self.requests.question_answered(question, Some(index));
+        }
+        if let Service::ReadAt { question, index } = service
+            && self.raft.leader() != Some(from)
+            && is(Mutant::QuestionOfLaterTermCounts)
+        {
+            return self.requests.question_answered(question, Some(index));
         }
         match service {
             Service::OpenSession => {
@@ -95,14 +105,6 @@ impl Engine {
                     }
                 };
                 self.transport.send_service(from, refused, &[]);
-            }
-            Service::ReadAt { question, index } if is_armed(Mutant::AnyAnswerToAnyQuestion) => {
-                self.requests.question_answered(question, Some(index));
-            }
-            Service::ReadAt { question, index }
-                if self.raft.leader() != Some(from) && is(Mutant::QuestionOfLaterTermCounts) =>
-            {
-                self.requests.question_answered(question, Some(index));
             }
             // Only the node that was asked may answer.
             Service::Refused { .. }
@@ -536,11 +538,11 @@ impl Engine {
     /// A removed node sends the list from its log, too. It may be the only contact of the damaged node, and
     /// its log names the members that replaced it.
     pub(in crate::engine) fn introduce_to_damaged(&mut self, peer: &NodeId) {
-        if let Configuration::Seats(_, members) = self.raft.configuration()
-            && !is(Mutant::DamagedIsNotIntroduced)
-        {
-            self.transport.introduce(peer, members);
+        let Configuration::Seats(_, members) = self.raft.configuration() else { return };
+        if is(Mutant::DamagedIsNotIntroduced) {
+            return;
         }
+        self.transport.introduce(peer, members);
     }
 
     fn disk_is_full(&mut self, node: NodeId, is_full: bool) {

@@ -186,6 +186,15 @@ impl Engine {
         }
     }
 
+    /// Finishes a recovery before the election timer runs. Otherwise the node would become leader and step down in the same turn.
+    #[inline]
+    pub(in crate::engine) fn finish_recovery_before_election(&mut self) {
+        if is(Mutant::RecoveredStepsDown) {
+            return;
+        }
+        self.finish_recovery();
+    }
+
     /// Links to other nodes again once the recovered state has replaced the log.
     #[inline]
     pub(in crate::engine) fn finish_recovery(&mut self) {

@@ -57,14 +57,22 @@ impl Engine {
     pub(in crate::engine) fn state_replaced(&mut self) {
         self.note_cluster();
         self.state.clock.follow(&self.raft, &self.state.kv);
-        if self.observer.uplink().is_none() && !is(Mutant::AbsorbedWritesForgotten) {
-            let own =
-                Owner { node: self.own.id.clone(), incarnation: self.own.incarnation, boot: self.own.boot };
-            self.requests.absorbed(&self.state.kv, &own);
+        if self.observer.uplink().is_none() {
+            self.answer_writes_in_snapshot();
         }
         // If the session has ended but the node is a member again, it requests a new one.
         self.members_applied();
         self.reported.resync_pending = true;
         self.report_resync();
+    }
+
+    /// Answers the pending writes of this process whose results are in the installed snapshot. Their entries are never applied here.
+    fn answer_writes_in_snapshot(&mut self) {
+        if is(Mutant::AbsorbedWritesForgotten) {
+            return;
+        }
+        let owner =
+            Owner { node: self.own.id.clone(), incarnation: self.own.incarnation, boot: self.own.boot };
+        self.requests.absorbed(&self.state.kv, &owner);
     }
 }
