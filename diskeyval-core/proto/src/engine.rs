@@ -199,17 +199,22 @@ impl Engine {
             self.phase.handover().and(self.autopilot.check_at)
         };
         let tick = self.state.clock.tick_at(self.now, &self.raft, &self.state.kv);
-        let own =
-            self.raft.deadline().or(request, Timer::Request).or(stop, Timer::Disk).or(tick, Timer::Expiry);
-        let own = own
+        let mut earliest = self
+            .raft
+            .deadline()
+            .or(request, Timer::Request)
+            .or(stop, Timer::Disk)
+            .or(tick, Timer::Expiry)
             .or(self.applying.deadline(self.now), Timer::Commit)
             .or(self.slow_leaders.deadline(), Timer::Link)
             .or(self.feeds.allowance.deadline(self.now), Timer::Snapshot)
-            .or(self.state.memory.deadline(), Timer::Snapshot);
-        let own = own.or_other(self.transport.deadline()).or_other(self.recovery.deadline());
-        let own =
-            if self.observer.is_active() { own.or_other(self.observer.deadline(self.facts())) } else { own };
-        Some(own.or_other(self.snapshots.deadline(&self.raft)))
+            .or(self.state.memory.deadline(), Timer::Snapshot)
+            .or_other(self.transport.deadline())
+            .or_other(self.recovery.deadline());
+        if self.observer.is_active() {
+            earliest = earliest.or_other(self.observer.deadline(self.facts()));
+        }
+        Some(earliest.or_other(self.snapshots.deadline(&self.raft)))
     }
 
     /// Returns `true` if the node has stopped or halted. From then on it only answers requests.
@@ -308,9 +313,10 @@ impl Engine {
             Input::Drained { conn, bytes } => self.transport.drained(conn, bytes),
             Input::Closed { conn, why } => self.transport.closed(conn, why),
         }
-        match is_damaged {
-            true => self.reset_if_permitted(),
-            false => self.deliver_all(),
+        if is_damaged {
+            self.reset_if_permitted();
+        } else {
+            self.deliver_all();
         }
     }
 
@@ -355,8 +361,10 @@ impl Engine {
     fn clients(&mut self) -> (&mut Clients, Server<'_>) {
         let is_loading = self.is_loading();
         let Engine { now, settings, transport, state, requests, clients, .. } = self;
-        let (now, limits, kv) = (*now, &settings.limits, &state.kv);
-        (clients, Server { now, is_loading, limits, kv, transport, requests })
+        (
+            clients,
+            Server { now: *now, is_loading, limits: &settings.limits, kv: &state.kv, transport, requests },
+        )
     }
 
     /// Passes an answer on to the program, or to the client that has asked.
@@ -413,7 +421,8 @@ impl Engine {
             debug_assert!(last == Pass::Idle || !self.finds_more(), "another pass finds something to do");
             // Before the log releases entries.
             if self.transport.clients.has_observers() {
-                let (frozen, limits) = (&mut self.snapshots.frozen, &self.settings.limits);
+                let frozen = &mut self.snapshots.frozen;
+                let limits = &self.settings.limits;
                 self.feeds.send(frozen, &self.raft, &self.state.kv, &mut self.transport, limits);
             }
             self.write_snapshots();
@@ -459,8 +468,8 @@ impl Engine {
         let moved = self.raft.settle();
         let applied = self.apply_committed();
         self.snapshots.send(&mut self.raft, &self.state.kv);
-        let answered =
-            self.send_outgoing() || self.observer.is_active() && self.observer.feed_can_advance(self.facts());
+        let answered = self.send_outgoing()
+            || (self.observer.is_active() && self.observer.feed_can_advance(self.facts()));
         // Removed members have been notified by now. Members in the log are linked before their entry is
         // committed, because they may have to elect a leader.
         if let Configuration::Seats(entry, members) = self.raft.configuration() {

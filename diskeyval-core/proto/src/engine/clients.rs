@@ -188,19 +188,37 @@ impl Clients {
     /// Returns why this client cannot ask for more now.
     fn check_count(&self, conn: ConnId, is_watch: bool) -> Result<(), Failure> {
         let (most, what) = MOST_ASKED[usize::from(is_watch)];
-        match self.counts.get(&conn).is_some_and(|counts| counts.all[usize::from(is_watch)] >= most) {
-            true => Err(Failure::Unable(format!("{most} {what} of the client are under way"))),
-            false => Ok(()),
+        if self.counts.get(&conn).is_some_and(|counts| counts.all[usize::from(is_watch)] >= most) {
+            return Err(Failure::Unable(format!("{most} {what} of the client are under way")));
         }
+        Ok(())
     }
 
     /// Returns why this client cannot ask for another page now.
     fn check_pages(&self, conn: ConnId, worth: Worth) -> Result<(), Failure> {
         let most = MOST_PAGES[worth as usize];
-        match self.counts.get(&conn).is_some_and(|counts| counts.pages[worth as usize] >= most) {
-            true => Err(Failure::Unable(format!("the client waits for {most} pages of scans"))),
-            false => Ok(()),
+        if self.counts.get(&conn).is_some_and(|counts| counts.pages[worth as usize] >= most) {
+            return Err(Failure::Unable(format!("the client waits for {most} pages of scans")));
         }
+        Ok(())
+    }
+
+    /// Returns an error if this client may not make this write, or not now.
+    fn check_write(
+        &self,
+        conn: ConnId,
+        operations: &Operations,
+        number: &ClientNumber,
+        server: &Server<'_>,
+    ) -> Result<(), Failure> {
+        server.check_writes(conn, operations).map_err(forbidden)?;
+        self.check_count(conn, false)?;
+        // The oldest pending write of a client releases all results before it, so it needs no room.
+        let is_oldest = number.seq <= number.floor;
+        if !is_oldest && server.kv.results_of(number.session) > FEW_RESULTS {
+            server.check_results()?;
+        }
+        Ok(())
     }
 
     /// Returns for how long this node has known no leader.
@@ -224,7 +242,9 @@ impl Clients {
     pub(super) fn left(&mut self, conn: ConnId, watches: &mut Watches) {
         // Keys take their memory until the read has ended.
         let of_it = self.asked.extract_if(.., |_, (other, asked)| *other == conn && asked.key_bytes() == 0);
-        of_it.for_each(|(number, _)| watches.cancel(Asker::Client(number)));
+        for (number, _) in of_it {
+            watches.cancel(Asker::Client(number));
+        }
         self.scans.end_connection(conn);
         self.counts.remove(&conn);
     }
@@ -239,8 +259,7 @@ impl Clients {
         let (_, client) = server.transport.clients.client(conn)?;
         match message {
             ClientMessage::OpenSession { session, ttl } => {
-                let answer = self.open_session(conn, client, session, ttl, server).err()?;
-                server.transport.clients.answer(conn, ClientMessage::Session(answer));
+                self.open_session(conn, client, session, ttl, server);
             }
             ClientMessage::EndSession { session } => {
                 let ticket = self.ticket(conn, Asked::Nothing);
@@ -258,20 +277,13 @@ impl Clients {
                 self.tally(conn, server, |tally| {
                     tally.note_write(operations.first_key(), operations.bytes.len())
                 });
-                let may_write =
-                    server.check_writes(conn, &operations).map_err(|why| Failure::Refused(why, false));
-                // The oldest pending write of a client ends all results before it.
-                let keeps_results = floor < seq && server.kv.results_of(LeaseId(session)) > FEW_RESULTS;
-                let has_room = || if keeps_results { server.check_results() } else { Ok(()) };
-                if let Err(failure) =
-                    may_write.and_then(|()| self.check_count(conn, false)).and_then(|()| has_room())
-                {
+                let number = ClientNumber { session: LeaseId(session), seq, floor };
+                if let Err(failure) = self.check_write(conn, &operations, &number, server) {
                     self.tally(conn, server, |tally| tally.refusals += 1);
                     let result = Err(failure);
                     server.transport.clients.answer(conn, ClientMessage::Written { seq, attempt, result });
                     return None;
                 }
-                let number = ClientNumber { session: LeaseId(session), seq, floor };
                 let client = Box::new(ClientWrite { client, number: Some(number) });
                 let operations = without_lease(operations, number.session);
                 let operations = Operations { client: Some(client), ..operations };
@@ -321,7 +333,6 @@ impl Clients {
         }
         let is_watch = matches!(what, ClientQuestion::Watch { .. });
         self.check_count(conn, is_watch)?;
-        let refused = |why: String| Failure::Refused(why, false);
         let page = match what {
             ClientQuestion::Scan { .. } => Some(Worth::Begun),
             ClientQuestion::NextPage(_) => Some(Worth::Continued),
@@ -330,7 +341,9 @@ impl Clients {
             | ClientQuestion::Status
             | ClientQuestion::Keys { .. } => None,
         };
-        page.map_or(Ok(()), |worth| self.check_pages(conn, worth))?;
+        if let Some(worth) = page {
+            self.check_pages(conn, worth)?;
+        }
         let mut key_bytes = 0;
         let request = match what {
             ClientQuestion::Keys { keys, read } => {
@@ -338,20 +351,20 @@ impl Clients {
                 if self.key_bytes > server.limits.buffer_bytes / 2 {
                     return Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into()));
                 }
-                keys.iter()
-                    .try_for_each(|key| server.check_reads(conn, &KeyRange::one(key.clone())))
-                    .map_err(refused)?;
+                for key in &keys {
+                    server.check_reads(conn, &KeyRange::one(key.clone())).map_err(forbidden)?;
+                }
                 Request::LookUp(keys, server.read_mode(read.into(), seen))
             }
             ClientQuestion::Get { key, read } => {
                 let read = server.read_mode(read.into(), seen);
-                server.check_reads(conn, &KeyRange::one(key.clone())).map_err(refused)?;
+                server.check_reads(conn, &KeyRange::one(key.clone())).map_err(forbidden)?;
                 Request::Get { key, read }
             }
             ClientQuestion::Scan { scan, read } => {
                 let read = server.read_mode(read.into(), seen);
                 let scan = Scan::from(scan);
-                server.check_reads(conn, scan.range()).map_err(refused)?;
+                server.check_reads(conn, scan.range()).map_err(forbidden)?;
                 Request::Scan { scan: Box::new(scan), read }
             }
             ClientQuestion::NextPage(number) => {
@@ -361,18 +374,13 @@ impl Clients {
             }
             ClientQuestion::Watch { range, after } => {
                 let range = KeyRange::from(range);
-                server.check_reads(conn, &range).map_err(refused)?;
+                server.check_reads(conn, &range).map_err(forbidden)?;
                 Request::Watch { range, after: after.into(), with_keys: false }
             }
             ClientQuestion::Status => Request::Status,
         };
-        Ok((
-            self.ticket(
-                conn,
-                Asked::Answer { question, page, begun: request.begin(server.now), is_watch, key_bytes },
-            ),
-            request,
-        ))
+        let asked = Asked::Answer { question, page, begun: request.begin(server.now), is_watch, key_bytes };
+        Ok((self.ticket(conn, asked), request))
     }
 
     /// Passes an answer on to the client that has asked.
@@ -392,23 +400,19 @@ impl Clients {
                     Ok(_) => Err(failure(&Refusal::LeaseFull.into())),
                     Err(error) => Err(failure(&error)),
                 };
-                server.transport.clients.answer(conn, ClientMessage::Session(session));
+                server.answer_session(conn, session);
             }
             (Asked::Write { seq, attempt, .. }, Answer::Batched(mut result)) => {
                 if let Err(Error::Refused(_)) = result {
                     self.tally(conn, server, |tally| tally.refusals += 1);
                 }
                 let value = result.as_mut().ok().and_then(|result| result.value.take());
-                let why = result
-                    .as_ref()
-                    .err()
-                    .and_then(rejection)
-                    .filter(|_| server.transport.clients.is_observer(conn));
-                if let Some(why) = why {
-                    return server
-                        .transport
-                        .clients
-                        .answer(conn, ClientMessage::Rejected { seq, attempt, why });
+                if let Err(error) = &result
+                    && let Some(why) = rejection(error)
+                    && server.transport.clients.is_observer(conn)
+                {
+                    server.transport.clients.answer(conn, ClientMessage::Rejected { seq, attempt, why });
+                    return;
                 }
                 let message = match (result, value) {
                     (Err(Error::Refused(Refusal::OutOfMemory { used, quota, member })), _)
@@ -442,7 +446,7 @@ impl Clients {
         page: Option<Worth>,
         server: &Server<'_>,
     ) -> Result<ClientReply, Failure> {
-        let (worth, now) = (page.unwrap_or(Worth::Begun), server.now);
+        let worth = page.unwrap_or(Worth::Begun);
         if worth == Worth::Begun && !server.transport.clients.has_room(conn, server.limits.buffer_bytes) {
             return Err(unread_answers());
         }
@@ -452,7 +456,7 @@ impl Clients {
             }
             Answer::Scanned(page) => {
                 let page = *page.map_err(|error| failure(&error))?;
-                let next = page.next.map(|scan| self.scans.keep(conn, worth, scan, now));
+                let next = page.next.map(|scan| self.scans.keep(conn, worth, scan, server.now));
                 let next = next.transpose().map_err(|NoRoom| {
                     Failure::Unable("the client reads too many ranges of several pages at once".into())
                 })?;
@@ -518,11 +522,16 @@ impl Server<'_> {
 
     /// Returns an error if the results that are stored for clients take too much memory for more.
     fn check_results(&self) -> Result<(), Failure> {
-        match self.kv.results_of_clients() > self.limits.buffer_bytes {
-            true => Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into())),
-            false => Ok(()),
+        if self.kv.results_of_clients() > self.limits.buffer_bytes {
+            return Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into()));
         }
+        Ok(())
     }
+}
+
+/// Returns the failure for a request that the client's permissions do not allow. A retry does not help.
+fn forbidden(why: String) -> Failure {
+    Failure::Refused(why, false)
 }
 
 fn unread_answers() -> Failure {

@@ -44,8 +44,8 @@ impl<'e> Facts<'e> {
 
     /// Returns what the stored log has of this node, whatever others have reported.
     pub(super) fn in_log(self) -> InLog {
-        let (id, incarnation) = (&self.own.id, self.own.incarnation);
-        if self.members().is_some_and(|members| members.names(id, incarnation)) {
+        let id = &self.own.id;
+        if self.members().is_some_and(|members| members.names(id, self.own.incarnation)) {
             InLog::Incarnation
         } else if self.raft.configuration().has_name(id) && self.raft.log().genesis().is_some() {
             InLog::Id

@@ -14,22 +14,22 @@ impl Server<'_> {
     /// Returns the name of a client. An observer has none here: it may do what a member may.
     fn restricted(&self, conn: ConnId) -> Option<&str> {
         let (name, _) = self.transport.clients.client(conn)?;
-        (!self.transport.clients.is_observer(conn)).then_some(name)
+        if self.transport.clients.is_observer(conn) { None } else { Some(name) }
     }
 
     pub(super) fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), String> {
         // A watch and a scan of several pages keep their range. The longest one that is useful ends right after the longest key.
         let longest = self.limits.max_key + 1;
-        let mut bounds = [Some(range.start()), range.end()].into_iter().flatten();
-        let check = |bound: &Bytes| check_part("bound of a range", bound.len(), longest);
-        bounds.try_for_each(check).map_err(|refusal| refusal.to_string())?;
+        for bound in [Some(range.start()), range.end()].into_iter().flatten() {
+            check_part("bound of a range", bound.len(), longest).map_err(|refusal| refusal.to_string())?;
+        }
         let Some(name) = self.restricted(conn) else { return Ok(()) };
         let may =
             |prefix: &str| range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())));
-        match self.transport.clients.access_of(name).any(|access| may(&access.prefix)) {
-            true => Ok(()),
-            false => Err(format!("the client {name} may not read these keys here")),
+        if !self.transport.clients.access_of(name).any(|access| may(&access.prefix)) {
+            return Err(format!("the client {name} may not read these keys here"));
         }
+        Ok(())
     }
 
     /// Returns the prefixes of the keys that a client may change.
@@ -37,10 +37,10 @@ impl Server<'_> {
         let Some(name) = self.restricted(conn) else { return Ok(Vec::new()) };
         let may_write = self.transport.clients.access_of(name).filter(|access| !access.read_only);
         let prefixes: Vec<&str> = may_write.map(|access| &access.prefix[..]).collect();
-        match prefixes.is_empty() {
-            true => Err(format!("the client {name} may not write here")),
-            false => Ok(prefixes),
+        if prefixes.is_empty() {
+            return Err(format!("the client {name} may not write here"));
         }
+        Ok(prefixes)
     }
 
     pub(super) fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
@@ -57,9 +57,9 @@ impl Server<'_> {
             matches!(op.action, Action::Lease(_))
                 || access.iter().any(|prefix| op.key.starts_with(prefix.as_bytes()))
         };
-        match operations.iter().find(|op| !may(op)) {
-            None => Ok(()),
-            Some(_) => Err(format!("the client {name} may only write keys that begin with {access:?} here")),
+        if !operations.iter().all(|op| may(&op)) {
+            return Err(format!("the client {name} may only write keys that begin with {access:?} here"));
         }
+        Ok(())
     }
 }

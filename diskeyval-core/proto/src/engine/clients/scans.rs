@@ -73,7 +73,9 @@ impl KeptScans {
 
     /// Takes out a page that was kept for a client. `None`: it is not here. The page that follows takes its place in the same turn.
     pub(super) fn take(&mut self, conn: ConnId, number: u64) -> Option<Scan> {
-        self.pages.get(&number).filter(|kept| kept.conn == conn)?;
+        if self.pages.get(&number)?.conn != conn {
+            return None;
+        }
         self.remove(number).map(|kept| kept.scan)
     }
 
@@ -128,7 +130,9 @@ impl KeptScans {
             && kv.replaced_since(oldest.usage).min(self.state_bytes as u64)
                 > most.max(oldest.usage.bytes) as u64
         {
-            oldest.pages.clone().into_iter().for_each(|number| _ = self.remove(number));
+            for number in oldest.pages.clone() {
+                self.remove(number);
+            }
         }
     }
 
@@ -222,7 +226,9 @@ mod tests {
         assert!(keep(&mut scans, ConnId(2), Worth::Begun, at(1)).is_ok(), "others have room of their own");
         // All are read in one turn, and new ones begin before the pages that follow are kept.
         assert!(continued.iter().all(|number| scans.take(WEB, *number).is_some()));
-        (0..MOST).for_each(|_| _ = begin(&mut scans, at(2)));
+        for _ in 0..MOST {
+            begin(&mut scans, at(2));
+        }
         assert!(continued.iter().all(|_| keep(&mut scans, WEB, Worth::Continued, at(2)).is_ok()));
         assert_eq!(scans.of_clients[&WEB].len(), MOST);
     }
@@ -230,7 +236,9 @@ mod tests {
     #[test]
     fn a_client_keeps_few_pages_that_it_does_not_want() {
         let mut scans = KeptScans::default();
-        (0..3000).for_each(|nth| _ = begin(&mut scans, at(10 * nth)));
+        for nth in 0..3000 {
+            begin(&mut scans, at(10 * nth));
+        }
         assert_eq!(scans.pages.len(), 200, "those of the last two seconds");
         begin(&mut scans, at(40_000));
         assert_eq!(scans.pages.len(), MANY);

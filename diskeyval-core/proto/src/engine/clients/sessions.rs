@@ -4,9 +4,9 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::{Asked, Clients, Server};
+use super::{Asked, Clients, Server, forbidden};
 use crate::mutants::mutate;
-use crate::transport::Failure;
+use crate::transport::{ClientMessage, Failure};
 use crate::types::{
     Asker, Batch, ClientKey, ClientWrite, ConnId, LeaseAction, LeaseId, MAX_OPERATIONS, Op, Operations,
 };
@@ -18,7 +18,7 @@ const MOST_TTL: Duration = Duration::from_secs(60);
 const SESSION_WITHIN: Duration = Duration::from_secs(2);
 
 impl Clients {
-    /// Grants a session, or renews one. An error is the answer if that needs no write.
+    /// Grants a session, or renews one. The client gets its answer once that write is applied, or at once if it is refused.
     pub(super) fn open_session(
         &mut self,
         conn: ConnId,
@@ -26,22 +26,25 @@ impl Clients {
         session: Option<LeaseId>,
         ttl: u64,
         server: &mut Server<'_>,
-    ) -> Result<(), Result<Option<LeaseId>, Failure>> {
+    ) {
         let ttl = Duration::from_millis(ttl).clamp(SESSION_WITHIN, MOST_TTL);
         let action = session.map_or(LeaseAction::Grant(ttl), LeaseAction::Renew);
         // A client that may only read needs no session.
-        server.prefixes_to_write(conn).map_err(|why| Err(Failure::Refused(why, false)))?;
+        if let Err(why) = server.prefixes_to_write(conn) {
+            return server.answer_session(conn, Err(forbidden(why)));
+        }
         if session.is_some_and(|session| server.kv.expiries().has_keys(session)) {
             // It is a lease. A client that has come from another cluster can take it for its session.
-            return Err(Ok(None));
+            return server.answer_session(conn, Ok(None));
         }
         if session.is_none() {
-            server.check_results().map_err(Err)?;
+            if let Err(failure) = server.check_results() {
+                return server.answer_session(conn, Err(failure));
+            }
             self.end_former_sessions(conn, server);
         }
         let ticket = self.ticket(conn, Asked::Session(session));
         server.write(ticket, ClientWrite { client, number: None }, Op::lease(action));
-        Ok(())
     }
 
     /// Ends the sessions of former processes. This node can do that: a client uses no leases but its own.
@@ -68,10 +71,15 @@ impl Server<'_> {
     /// Returns a session that was granted. The client must not use it before those of former processes have ended. One that was
     /// granted later belongs to the next process, which ends this one.
     pub(super) fn granted(&self, conn: ConnId, session: LeaseId) -> Result<Option<LeaseId>, Failure> {
-        match self.former_sessions(conn).into_iter().any(|former| former < session) {
-            true => Err(Failure::Unable("the session of the former process has not ended yet".into())),
-            false => Ok(Some(session)),
+        if self.former_sessions(conn).into_iter().any(|former| former < session) {
+            return Err(Failure::Unable("the session of the former process has not ended yet".into()));
         }
+        Ok(Some(session))
+    }
+
+    /// Answers a request for a session. `Ok(None)` means that the session to renew does not exist.
+    pub(super) fn answer_session(&mut self, conn: ConnId, answer: Result<Option<LeaseId>, Failure>) {
+        self.transport.clients.answer(conn, ClientMessage::Session(answer));
     }
 
     /// Carries out an operation that concerns the session of a client.

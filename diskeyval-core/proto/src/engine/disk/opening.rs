@@ -50,7 +50,8 @@ impl Opener {
     /// Returns the beginning of the log after the snapshot.
     pub(in crate::engine) fn base(&self) -> Option<Base> {
         let Snapshot { last, genesis, configuration, machine } = self.snapshot.as_ref()?;
-        let (level, members) = (machine.level(), machine.members()?.clone());
+        let level = machine.level();
+        let members = machine.members()?.clone();
         Some(Base { last: *last, level, genesis: genesis.clone(), configuration: *configuration, members })
     }
 }

@@ -130,12 +130,17 @@ impl DiskTimes {
                 .take_if(|(last, _)| last.term == *term && last.index <= *matched)
                 .map(|(_, at)| at),
             // The time that a follower needs to catch up says nothing about its disk.
-            DurableMessage::Conflict { .. } | DurableMessage::Received { .. } => return peer.appended = None,
+            DurableMessage::Conflict { .. } | DurableMessage::Received { .. } => {
+                peer.appended = None;
+                return;
+            }
             DurableMessage::VoteRequest(_)
             | DurableMessage::VoteReply { .. }
             | DurableMessage::Confirmed { .. } => None,
         };
-        peer.answer = began.map_or(peer.answer, |began| Measurement::new(began, now));
+        if let Some(began) = began {
+            peer.answer = Measurement::new(began, now);
+        }
     }
 
     /// Returns what is too slow for this election timeout. `leads` is the term in which this node leads, if it does.

@@ -29,8 +29,12 @@ pub(in crate::engine) enum InLog {
 
 impl Belonging {
     pub(super) fn of(seat: &OwnSeat, applied: Index, in_log: InLog, may_be_needed: bool) -> Belonging {
-        match if seat.removed_by.is_some() { InLog::Nothing } else { in_log } {
-            _ if seat.is_member(applied) => Belonging::Member,
+        if seat.is_member(applied) {
+            return Belonging::Member;
+        }
+        // A reported removal overrides the stored log.
+        let in_log = if seat.removed_by.is_some() { InLog::Nothing } else { in_log };
+        match in_log {
             InLog::Incarnation => Belonging::Seated,
             InLog::Id => Belonging::Expected,
             InLog::Nothing if may_be_needed => Belonging::Needed,
@@ -52,8 +56,8 @@ mod tests {
                 {
                     let seat = OwnSeat { admitted, removed_by, is_reset: false };
                     let is_member = admitted && removed_by.is_none_or(|by| by <= applied);
-                    let is_seated = is_member || in_log == InLog::Incarnation && removed_by.is_none();
-                    let is_named = is_member || in_log != InLog::Nothing && removed_by.is_none();
+                    let is_seated = is_member || (in_log == InLog::Incarnation && removed_by.is_none());
+                    let is_named = is_member || (in_log != InLog::Nothing && removed_by.is_none());
                     let is_outside = !is_named && !may_be_needed;
 
                     let found = Belonging::of(&seat, applied, in_log, may_be_needed);

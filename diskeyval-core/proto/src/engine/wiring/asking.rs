@@ -3,7 +3,6 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::string::String;
-use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::client::Uplink;
@@ -28,10 +27,15 @@ impl Engine {
 
     /// Returns the processes of the connected clients that have leases with keys.
     fn processes_of_leases(&self) -> BTreeMap<u64, String> {
-        let (processes, expiries) = (self.transport.clients.processes(), self.state.kv.expiries());
-        let owners = if processes.is_empty() { Vec::new() } else { expiries.owners() };
-        let known = owners.into_iter().filter_map(|(lease, owner)| Some((lease, *processes.get(&owner)?)));
-        known
+        let processes = self.transport.clients.processes();
+        if processes.is_empty() {
+            return BTreeMap::new();
+        }
+        let expiries = self.state.kv.expiries();
+        expiries
+            .owners()
+            .into_iter()
+            .filter_map(|(lease, owner)| Some((lease, *processes.get(&owner)?)))
             .filter(|(lease, _)| expiries.has_keys(*lease))
             .map(|(lease, process)| (lease.0, process.into()))
             .collect()
@@ -102,9 +106,9 @@ impl Engine {
             }
             Request::OwnAddress(address) => {
                 if let Some(replicas) = self.transport.replicas_mut() {
-                    address
-                        .iter()
-                        .for_each(|address| self.own.description.address = alloc::format!("{address}"));
+                    if let Some(address) = &address {
+                        self.own.description.address = alloc::format!("{address}");
+                    }
                     replicas.names.own_address = address;
                 }
                 self.requests.answer(ticket, Answer::Discovered);

@@ -27,7 +27,9 @@ impl Engine {
             && last > self.applying.began_with.0
             && last == self.state.kv.applied().next()
         {
-            self.raft.log().next_up_to(last).for_each(|payload| self.state.kv.touch_one(payload));
+            for payload in self.raft.log().next_up_to(last) {
+                self.state.kv.touch_one(payload);
+            }
         }
     }
 
@@ -84,11 +86,15 @@ impl Engine {
                     self.requests.decided(session, seq, decision);
                 }
                 Applied::Batch { session, seq, decision, updates } => {
-                    updates.into_iter().for_each(|update| self.report_update(update, is_silent));
+                    for update in updates {
+                        self.report_update(update, is_silent);
+                    }
                     self.requests.decided(session, seq, decision);
                 }
                 Applied::Expired { updates } => {
-                    updates.into_iter().for_each(|update| self.report_update(update, is_silent));
+                    for update in updates {
+                        self.report_update(update, is_silent);
+                    }
                 }
             }
             self.raft.note_applied(self.state.kv.checkpoint());
@@ -133,8 +139,10 @@ impl Engine {
 
     #[inline(always)]
     pub(in crate::engine) fn note_cluster(&mut self) {
-        let genesis = self.raft.log().genesis().filter(|_| self.raft.is_bootstrapped());
-        if let Some(cluster) = genesis.map(|genesis| genesis.cluster) {
+        if let Some(genesis) = self.raft.log().genesis()
+            && self.raft.is_bootstrapped()
+        {
+            let cluster = genesis.cluster;
             self.transport.set_cluster(cluster);
             self.raft.store_mut().set_cluster(cluster);
         }
@@ -162,7 +170,8 @@ impl Engine {
             }
         }
         if named {
-            if self.seat.admit(self.state.kv.applied()) {
+            let is_newly_admitted = self.seat.admit(self.state.kv.applied());
+            if is_newly_admitted {
                 self.effects.push_back(Effect::Event(Event::Admitted));
             }
             if self.observer.uplink().is_none() {

@@ -4,7 +4,6 @@ use crate::engine::Engine;
 use crate::engine::parts::parts;
 use crate::io::{Effect, Event};
 use crate::raft::Received;
-use crate::requests::Route;
 use crate::transport::Delivery;
 use crate::types::Fault;
 
@@ -60,9 +59,7 @@ impl Engine {
                 self.state.quota.link_down(&peer);
                 self.autopilot.link_down(parts!(self), &peer);
                 self.disk.times.link_down(&peer);
-                if self.observer.uplink().is_none()
-                    && matches!(self.requests.route(), Some(Route::There(leader, _)) if *leader == peer)
-                {
+                if self.sends_requests_to(&peer) {
                     // The leader may or may not have received what was sent over this link, even if the
                     // link comes up again.
                     self.requests.set_route(None);

@@ -33,13 +33,13 @@ impl Engine {
 
     /// Returns role, term and log positions.
     pub fn vitals(&self) -> Vitals {
-        let (raft, kv) = (&self.raft, &self.state.kv);
+        let raft = &self.raft;
         Vitals {
             role: raft.role(),
             term: raft.term(),
             last: raft.log().last(),
             commit: raft.commit(),
-            applied: kv.applied(),
+            applied: self.state.kv.applied(),
             hands_over: raft.is_handing_over() && !self.is_over(),
         }
     }

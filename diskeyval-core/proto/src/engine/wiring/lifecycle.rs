@@ -16,6 +16,7 @@ use crate::engine::own::{EngineSettings, Own, OwnSeat, Phase};
 use crate::engine::parts::parts;
 use crate::engine::peers::announced::Announced;
 use crate::engine::state::State;
+use crate::engine::state::applying::Applying;
 use crate::engine::state::reported::Reported;
 use crate::engine::wiring::recovery::Recovery;
 use crate::fleet::handover::Departure;
@@ -50,7 +51,8 @@ impl Engine {
             engine.transport.set_not_ready(CloseReason::Starting);
             let opening = Opening::new(origin(&settings, incarnation, &mut prng))
                 .may_stay_empty(settings.discovery.is_some());
-            engine.enter(Phase::Opening(Box::new(Opener::new(opening, NextIncarnation { settings, prng }))));
+            let opener = Opener::new(opening, NextIncarnation { settings, prng });
+            engine.enter(Phase::Opening(Box::new(opener)));
         }
         engine
     }
@@ -85,7 +87,7 @@ impl Engine {
             slow_leaders: Default::default(),
             revision_ages: Default::default(),
             rosters: Default::default(),
-            applying: crate::engine::state::applying::Applying::new(settings),
+            applying: Applying::new(settings),
         }
     }
 
@@ -120,7 +122,8 @@ impl Engine {
                 {
                     self.disk.found = Some(self.raft.durable_records());
                 }
-                if let Phase::Opening(opener) = self.enter(Phase::Serving)
+                let previous = self.enter(Phase::Serving);
+                if let Phase::Opening(opener) = previous
                     && let Some(snapshot) = opener.snapshot
                 {
                     self.state.kv = snapshot.machine;
@@ -149,7 +152,9 @@ impl Engine {
     /// The storage cannot be trusted: a damaged node waits for a reset permission, any other halts.
     fn storage_is_unusable(&mut self, fault: StorageFault) {
         let Phase::Opening(opener) = &self.phase else { return };
-        self.own.incarnation = opener.opening.incarnation().unwrap_or(self.own.incarnation);
+        if let Some(stored) = opener.opening.incarnation() {
+            self.own.incarnation = stored;
+        }
         match fault {
             StorageFault::Damaged(damage) => {
                 self.enter_damaged_state(damage, opener.opening.cluster(), opener.next_incarnation.clone());
@@ -164,17 +169,19 @@ impl Engine {
             return;
         }
         let status = self.bootstrap.check(self.now, self.transport.peers());
-        if let Some(own) = self.raft.log().genesis().map(|genesis| genesis.cluster)
-            && self
-                .transport
-                .peers()
-                .any(|peer| matches!(peer.state, PeerState::InCluster(other) if other != own))
-        {
+        if self.has_peer_in_other_cluster() {
             self.raft.drop_bootstrap();
         }
-        self.raft.allow_bootstrap(
-            status == BootstrapStatus::Allowed && !self.seat.is_reset && !self.settings.joins,
-        );
+        let may_bootstrap = status == BootstrapStatus::Allowed && !self.seat.is_reset && !self.settings.joins;
+        self.raft.allow_bootstrap(may_bootstrap);
+    }
+
+    /// Returns `true` if the log has a genesis (the first entry, with the cluster id), and a peer belongs to another cluster.
+    fn has_peer_in_other_cluster(&self) -> bool {
+        let Some(genesis) = self.raft.log().genesis() else { return false };
+        self.transport
+            .peers()
+            .any(|peer| matches!(peer.state, PeerState::InCluster(cluster) if cluster != genesis.cluster))
     }
 }
 
@@ -185,23 +192,24 @@ impl Engine {
         if self.settings.storage == StorageKind::Memory {
             return;
         }
-        let ops = match (&mut self.phase, &mut self.recovery.salvaging) {
-            (Phase::Opening(opener), _) => opener.opening.take_ops(),
-            (Phase::Damaged(..), Some(recoverer)) => recoverer.take_ops(),
-            (Phase::Damaged(..), None) => return,
-            (
-                Phase::Serving
-                | Phase::HandingOver(_)
-                | Phase::Stopping { .. }
-                | Phase::Stopped
-                | Phase::Halted(_),
-                _,
-            ) => {
+        let ops = match &mut self.phase {
+            Phase::Opening(opener) => opener.opening.take_ops(),
+            Phase::Damaged(..) => {
+                let Some(recoverer) = &mut self.recovery.salvaging else { return };
+                recoverer.take_ops()
+            }
+            Phase::Serving
+            | Phase::HandingOver(_)
+            | Phase::Stopping { .. }
+            | Phase::Stopped
+            | Phase::Halted(_) => {
                 self.repair();
                 self.raft.store_mut().take_ops()
             }
         };
-        self.disk.next_op = ops.last().map_or(self.disk.next_op, |(op, _)| op.0 + 1);
+        if let Some((last_op, _)) = ops.last() {
+            self.disk.next_op = last_op.0 + 1;
+        }
         self.disk.times.requested(&ops, self.now);
         self.effects.extend(ops.into_iter().map(|(op, what)| Effect::Disk { op, what }));
     }
@@ -210,8 +218,10 @@ impl Engine {
     pub(in crate::engine) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
         self.disk.times.done(op, self.now);
         let Phase::Opening(opener) = &mut self.phase else {
-            let waited = self.raft.store_mut().done(op, result);
-            return waited.into_iter().for_each(|took| self.raft.note_delay(took));
+            if let Some(waited) = self.raft.store_mut().done(op, result) {
+                self.raft.note_delay(waited);
+            }
+            return;
         };
         match opener.done(op, result) {
             Ok(()) => {
@@ -244,9 +254,11 @@ impl Engine {
     pub(in crate::engine) fn end(&mut self, asker: Asker, departure: Departure) {
         match &mut self.phase {
             Phase::Serving => {
-                match self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure) {
-                    Some(ending) => drop(self.enter(Phase::HandingOver(Box::new(ending)))),
-                    None => self.begin_stop(alloc::vec![asker]),
+                let handover = self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure);
+                if let Some(ending) = handover {
+                    self.enter(Phase::HandingOver(Box::new(ending)));
+                } else {
+                    self.begin_stop(alloc::vec![asker]);
                 }
             }
             Phase::HandingOver(ending) => ending.tickets.push(asker),
@@ -270,9 +282,8 @@ impl Engine {
     /// Runs the checks of the autopilot. Heartbeats, probes and the election timer cause enough turns for them.
     #[inline(never)]
     pub(in crate::engine) fn check_autopilot(&mut self) {
-        if self.autopilot.continue_handover(parts!(self), &self.observer)
-            && let Some(ending) = self.phase.handover()
-        {
+        let is_handover_over = self.autopilot.continue_handover(parts!(self), &self.observer);
+        if is_handover_over && let Some(ending) = self.phase.handover() {
             self.begin_stop(ending.tickets.clone());
         }
         if self.phase.takes_part() {
@@ -290,7 +301,8 @@ impl Engine {
     fn begin_stop(&mut self, tickets: Vec<Asker>) {
         let timeout = self.settings.election_timeout;
         // The rest of the time is for the log.
-        if self.requests.end_leases(self.now + timeout / 2) {
+        let are_leases_ending = self.requests.end_leases(self.now + timeout / 2);
+        if are_leases_ending {
             // A leader takes no writes while it transfers leadership.
             self.send_requests();
         }
@@ -316,9 +328,11 @@ impl Engine {
     }
 
     pub(in crate::engine) fn check_fault(&mut self) {
-        let storage = self.raft.store().fault().cloned().map(Fault::Storage);
-        let Some(fault) = storage.or_else(|| self.raft.fault().cloned()) else { return };
-        self.halt(fault);
+        if let Some(fault) = self.raft.store().fault() {
+            self.halt(Fault::Storage(fault.clone()));
+        } else if let Some(fault) = self.raft.fault() {
+            self.halt(fault.clone());
+        }
     }
 
     pub(super) fn halt(&mut self, fault: Fault) {
@@ -341,8 +355,9 @@ impl Engine {
     /// Enters a last phase: closes all connections, and answers the requests to stop.
     fn close(&mut self, last: Phase) {
         self.transport.stop();
-        for ticket in self.enter(last).into_tickets() {
-            self.requests.answer(ticket, Answer::Stopped);
+        let previous = self.enter(last);
+        for asker in previous.into_tickets() {
+            self.requests.answer(asker, Answer::Stopped);
         }
     }
 }

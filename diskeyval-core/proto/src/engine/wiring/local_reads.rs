@@ -34,7 +34,10 @@ impl Reader {
             }
             Read::Linearizable => false,
         };
-        (is_allowed && key.len() <= self.max_key).then(|| self.keys.get(key).map(|pair| pair.value()))
+        if !is_allowed || key.len() > self.max_key {
+            return None;
+        }
+        Some(self.keys.get(key).map(|pair| pair.value()))
     }
 }
 
@@ -68,7 +71,7 @@ impl Engine {
     /// Returns `true` if the program gets the state of this node: it is admitted, or an observer with a state.
     #[inline]
     pub(in crate::engine) fn serves_its_state(&self) -> bool {
-        self.seat.admitted || self.observer.is_active() && self.state.kv.applied() > Index(0)
+        self.seat.admitted || (self.observer.is_active() && self.state.kv.applied() > Index(0))
     }
 
     /// Returns `true` until this process has applied what it had stored, or has got its first copy of the keys.
@@ -90,10 +93,14 @@ impl Engine {
 
     /// Returns the keys, unless this node is opening or would refuse a read.
     pub(crate) fn reader(&self) -> Option<Reader> {
-        matches!(self.phase, Phase::Serving).then(|| Reader {
+        if !matches!(self.phase, Phase::Serving) {
+            return None;
+        }
+        let has_applied_all = self.state.kv.applied() >= self.raft.commit();
+        Some(Reader {
             keys: self.state.kv.shared_keys(),
             max_key: self.settings.limits.max_key,
-            lease_until: self.raft.lease_until().filter(|_| self.state.kv.applied() >= self.raft.commit()),
+            lease_until: if has_applied_all { self.raft.lease_until() } else { None },
         })
     }
 }

@@ -20,10 +20,12 @@ impl Engine {
     #[cold]
     pub(in crate::engine) fn note_memory(&mut self, usage: MemoryUsage) {
         let limit = self.memory_bytes().unwrap_or(usage.resident_bytes.saturating_add(usage.available_bytes));
-        let (model, state) = (self.model_bytes(), &mut self.state);
+        let model = self.model_bytes();
+        let state = &mut self.state;
         state.memory.note(usage, model, limit, &state.kv, self.now);
         let was_lowered = state.quota.lowered().is_some();
-        let is_short = usage.available_bytes < if was_lowered { limit / 6 } else { limit / 8 };
+        let min_available = if was_lowered { limit / 6 } else { limit / 8 };
+        let is_short = usage.available_bytes < min_available;
         state.quota.lower_to(is_short.then(|| state.kv.bytes()), &mut self.transport);
         state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
         let what = match (was_lowered, state.quota.lowered()) {

@@ -112,8 +112,7 @@ impl Engine {
             | Service::OutOfMemory { .. }
             | Service::ReadAt { .. }
             | Service::ReadRefused { .. }
-                if self.observer.uplink().is_some()
-                    || !matches!(self.requests.route(), Some(Route::There(leader, _)) if leader == from) => {}
+                if !self.sends_requests_to(from) => {}
             Service::Refused { seq: 0, why, .. } => self.requests.session_rejected(why),
             Service::Refused { seq, attempt, why: WriteRejection::LogFull } => {
                 let limit = self.state.quota.log_bytes_of(from).unwrap_or(self.settings.limits.log_bytes);
@@ -199,6 +198,13 @@ impl Engine {
         }
     }
 
+    /// Returns `true` if the requests of this node go to this peer as the leader. An observer sends them through its member instead.
+    #[inline]
+    pub(super) fn sends_requests_to(&self, peer: &NodeId) -> bool {
+        self.observer.uplink().is_none()
+            && matches!(self.requests.route(), Some(Route::There(leader, _)) if leader == peer)
+    }
+
     /// Starts a membership change for a peer.
     fn change_members_for(
         &mut self,
@@ -249,12 +255,16 @@ impl Engine {
         }
         let mut placeholder = None;
         if let Content::Batch(operations) = &mut write.content {
-            placeholder =
-                operations.placeholder().filter(|_| self.transport.highest_version() >= PLACEHOLDERS);
+            if let Some(found) = operations.placeholder()
+                && self.transport.highest_version() >= PLACEHOLDERS
+            {
+                placeholder = Some(found);
+            }
             operations.time =
                 self.state.clock.stamp(&self.raft, &self.state.kv).ok_or(WriteRejection::NotLeader)?;
         }
-        let (limits, payload) = (&self.settings.limits, write.content.payload());
+        let limits = &self.settings.limits;
+        let payload = write.content.payload();
         match check_room(&self.raft, limits, payload) {
             // They are small, and each node sends one at a time. Without them, it would lose its leases.
             Err(_) if write.content.renews_leases() => check_reserve(&self.raft, limits, payload)?,
@@ -307,10 +317,8 @@ impl Engine {
             let asked = match &route {
                 Route::Here(_) => self.open_session(self.own.id.clone(), self.own.boot),
                 Route::There(leader, _) => {
-                    match self.transport.send_service(leader, Service::OpenSession, &[]) {
-                        true => Ok(()),
-                        false => Err(WriteRejection::NotLeader),
-                    }
+                    let is_sent = self.transport.send_service(leader, Service::OpenSession, &[]);
+                    if is_sent { Ok(()) } else { Err(WriteRejection::NotLeader) }
                 }
             };
             if let Err(why) = asked {
@@ -433,17 +441,19 @@ impl Engine {
             let peers = self.transport.peers().map(|peer| peer.id.clone());
             let staying: Vec<NodeId> =
                 peers.filter(|id| self.autopilot.notice_of(self.facts(), id).is_none()).collect();
-            staying.iter().for_each(|id| _ = self.transport.send_service(id, Service::Progress, &[]));
+            for id in &staying {
+                self.transport.send_service(id, Service::Progress, &[]);
+            }
         }
     }
 
     /// Releases the entries that all members hold, unless there may be observers. One that moves here needs the end of the log.
     fn shorten_log(&mut self, up_to: Index) {
-        if self
+        let may_have_observers = self
             .transport
             .replicas()
-            .is_none_or(|replicas| replicas.targets.len() <= replicas.of_members().count())
-        {
+            .is_some_and(|replicas| replicas.targets.len() > replicas.of_members().count());
+        if !may_have_observers {
             self.snapshots.shorten_log(up_to);
         }
     }
@@ -527,7 +537,9 @@ impl Engine {
     /// Sends the member list to a peer. A node that is not admitted yet may know only one member, and has
     /// to find the leader.
     pub(in crate::engine) fn introduce_to(&mut self, peer: &NodeId) {
-        if let Some(members) = self.state.kv.members().filter(|_| self.seat.admitted) {
+        if let Some(members) = self.state.kv.members()
+            && self.seat.admitted
+        {
             self.transport.introduce(peer, members);
         }
     }

@@ -71,11 +71,17 @@ impl Recovery {
             self.salvaging = None;
             return Err(why);
         }
-        if let Some(under_way) = self.under_way.as_mut().filter(|under_way| under_way.report.is_none()) {
+        if let Some(under_way) = &mut self.under_way
+            && under_way.report.is_none()
+        {
             under_way.report = recoverer.found().cloned();
             recoverer.accept_data_loss();
         }
-        Ok(self.salvaging.take_if(|recoverer| recoverer.set_aside().is_some()).is_some())
+        let is_done = recoverer.set_aside().is_some();
+        if is_done {
+            self.salvaging = None;
+        }
+        Ok(is_done)
     }
 
     /// Answers the request once the state has replaced the log. Returns `true` at that time.
@@ -107,8 +113,10 @@ impl Recovery {
 
     /// Answers the request with a timeout. The recovery itself continues.
     pub(in crate::engine) fn expire(&mut self, now: Instant, requests: &mut PendingRequests) {
-        let late = self.under_way.as_mut().filter(|under_way| now >= under_way.deadline);
-        if let Some(ticket) = late.and_then(|under_way| under_way.ticket.take()) {
+        if let Some(under_way) = &mut self.under_way
+            && now >= under_way.deadline
+            && let Some(ticket) = under_way.ticket.take()
+        {
             let why = "what was recovered is still being written".into();
             requests.answer(ticket, Answer::Recovered(Err(Error::Unknown(Doubt::Deadline { why }))));
         }
@@ -208,7 +216,8 @@ impl Engine {
     /// It does not retry by itself: once there is room, the others may be back, and then recovering alone
     /// would be wrong.
     pub(in crate::engine) fn recovery_has_no_room(&mut self) {
-        if self.recovery.close(nothing(&NoRecovery::Full.to_string()), &mut self.requests) {
+        let was_under_way = self.recovery.close(nothing(&NoRecovery::Full.to_string()), &mut self.requests);
+        if was_under_way {
             self.snapshots.cancel_install();
             self.transport.set_ready(self.own.incarnation);
         }
@@ -301,24 +310,28 @@ fn restored(
 /// Returns an error if a node without damaged files cannot recover alone, or does not have to.
 fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
     let raft = &engine.raft;
-    let nothing = |why: &str| Err(nothing(why));
-    let is_alone = || raft.configuration().is_majority(0, |id| *id == engine.own.id);
-    match engine.leader() {
-        _ if engine.phase.is_opening() => nothing("it still reads what it has kept"),
-        _ if engine.recovery.is_under_way() => nothing("it is being done already"),
-        _ if !raft.is_bootstrapped() => nothing("this node holds nothing of any cluster"),
-        _ if is_alone() => nothing("this node is the only voter already"),
-        Some(leader) => nothing(&alloc::format!("{leader} leads, so there is a quorum")),
-        None if engine.snapshots.is_installing() => {
-            nothing("a state that a leader has sent is not kept yet; try again")
-        }
-        None => match engine.observer.uplink().and_then(Uplink::node) {
-            Some(member) => {
-                nothing(&alloc::format!("{member} serves this replica, so it has just had a leader"))
-            }
-            None => Ok(()),
-        },
+    if engine.phase.is_opening() {
+        return Err(nothing("it still reads what it has kept"));
     }
+    if engine.recovery.is_under_way() {
+        return Err(nothing("it is being done already"));
+    }
+    if !raft.is_bootstrapped() {
+        return Err(nothing("this node holds nothing of any cluster"));
+    }
+    if raft.configuration().is_majority(0, |id| *id == engine.own.id) {
+        return Err(nothing("this node is the only voter already"));
+    }
+    if let Some(leader) = engine.leader() {
+        return Err(nothing(&alloc::format!("{leader} leads, so there is a quorum")));
+    }
+    if engine.snapshots.is_installing() {
+        return Err(nothing("a state that a leader has sent is not kept yet; try again"));
+    }
+    if let Some(member) = engine.observer.uplink().and_then(Uplink::node) {
+        return Err(nothing(&alloc::format!("{member} serves this replica, so it has just had a leader")));
+    }
+    Ok(())
 }
 
 /// Returns the refusal for damaged files from which nothing can be recovered.

@@ -40,7 +40,8 @@ impl Engine {
     /// Resets the storage if a leader has permitted that: all former files are quarantined, and the node gets a new
     /// incarnation.
     pub(in crate::engine) fn reset_if_permitted(&mut self) {
-        if take_reset_permission(&mut self.transport) && self.recovery.salvaging.is_none() {
+        let is_permitted = take_reset_permission(&mut self.transport);
+        if is_permitted && self.recovery.salvaging.is_none() {
             self.restart_with(Opening::reset);
         }
     }
@@ -83,15 +84,20 @@ impl Engine {
         let NextIncarnation { settings, prng } = &mut *next_incarnation;
         let incarnation = Incarnation::new(prng.next_u128(), settings.level());
         let origin = origin(settings, incarnation, prng);
-        (self.own.boot, self.own.incarnation) = (prng.next_u128(), incarnation);
+        self.own.boot = prng.next_u128();
+        self.own.incarnation = incarnation;
         self.raft = Raft::new(settings, incarnation, prng.fork());
         self.state.kv = Machine::default();
         self.bootstrap = Bootstrap::new(settings.founding_grace);
         self.snapshots = Snapshots::new(settings);
         self.snapshots.wake(self.now);
         self.reported.restart();
-        (self.seat, self.announced, self.revision_ages, self.peer_facts, self.rosters, self.slow_leaders) =
-            Default::default();
+        self.seat = Default::default();
+        self.announced = Default::default();
+        self.revision_ages = Default::default();
+        self.peer_facts = Default::default();
+        self.rosters = Default::default();
+        self.slow_leaders = Default::default();
         #[cfg(any(test, feature = "inspect"))]
         {
             self.disk.found = None;
@@ -109,13 +115,11 @@ impl Engine {
     /// Reports a completed reset.
     pub(super) fn report_reset(&mut self) {
         let Phase::Opening(opener) = &mut self.phase else { return };
+        let Some(reset) = opener.opening.take_completed_reset() else { return };
         // A recovery has its own report.
-        if let Some(completed_reset) =
-            opener.opening.take_completed_reset().filter(|completed_reset| !completed_reset.goes_on)
-        {
-            let set_aside = completed_reset.set_aside;
-            self.effects
-                .push_back(Effect::Event(Event::BegunAnew { set_aside, under: completed_reset.under }));
+        if !reset.goes_on {
+            let event = Event::BegunAnew { set_aside: reset.set_aside, under: reset.under };
+            self.effects.push_back(Effect::Event(event));
         }
     }
 }

@@ -13,7 +13,13 @@ impl Engine {
     #[cold]
     pub(in crate::engine) fn handle_snapshot_messages(&mut self) -> Result<(), CloseReason> {
         for word in self.raft.take_snapshot_messages() {
-            if self.snapshots.receive_message(word, &mut self.raft, &mut self.state.kv, &mut self.requests)? {
+            let is_replaced = self.snapshots.receive_message(
+                word,
+                &mut self.raft,
+                &mut self.state.kv,
+                &mut self.requests,
+            )?;
+            if is_replaced {
                 self.state_replaced();
             }
         }
@@ -26,7 +32,9 @@ impl Engine {
         let Some(conn) = self.observer.take_input(parts!(self), input) else { return };
         while let Some(snapshot) = self.observer.receive(parts!(self), conn) {
             self.transport.set_cluster(snapshot.genesis.cluster);
-            if self.snapshots.install_fed(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests) {
+            let is_replaced =
+                self.snapshots.install_fed(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests);
+            if is_replaced {
                 self.state_replaced();
             }
         }
@@ -34,7 +42,9 @@ impl Engine {
 
     /// Installs a snapshot that this node has made itself, once it is durable.
     pub(super) fn install(&mut self, snapshot: Snapshot) {
-        if self.snapshots.install(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests) {
+        let is_replaced =
+            self.snapshots.install(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests);
+        if is_replaced {
             self.state_replaced();
         }
     }
@@ -47,7 +57,8 @@ impl Engine {
         if self.snapshots.had_no_room(&self.raft) {
             self.recovery_has_no_room();
         }
-        if self.snapshots.write(&mut self.raft, &mut self.state.kv, &mut self.requests) {
+        let is_replaced = self.snapshots.write(&mut self.raft, &mut self.state.kv, &mut self.requests);
+        if is_replaced {
             self.state_replaced();
         }
         self.snapshots.finish(&mut self.raft, &self.state.kv, &mut self.requests);

@@ -59,15 +59,11 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
     });
     let slow = slow_disks(engine);
     let (leader, term) = engine.leader_and_term();
+    let genesis = if engine.raft.is_bootstrapped() { engine.raft.log().genesis() } else { None };
     Status {
         node_id: engine.own.id.clone(),
         incarnation: engine.own.incarnation,
-        cluster_id: engine
-            .raft
-            .log()
-            .genesis()
-            .filter(|_| engine.raft.is_bootstrapped())
-            .map(|genesis| genesis.cluster),
+        cluster_id: genesis.map(|genesis| genesis.cluster),
         standing: standing(engine),
         role: engine.raft.role(),
         term,
@@ -90,14 +86,7 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
         level: engine.raft.log().level().number(),
         state_hash: engine.state.kv.hash(),
         members,
-        trouble: engine
-            .phase
-            .lacks_room()
-            .then(|| NO_ROOM.into())
-            .or_else(|| engine.memory_trouble())
-            .or_else(|| engine.raft.store().volume_trouble())
-            .or_else(|| slow.trouble())
-            .or_else(|| shortage(engine)),
+        trouble: own_trouble(engine, &slow),
         certificates: None,
         redis_certificates: alloc::vec::Vec::new(),
         discovery: engine.autopilot.discovery_status(engine.facts(), &engine.decisions),
@@ -106,6 +95,18 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
         callers: engine.clients.callers(),
         revision_ages: engine.revision_ages.as_of(engine.now),
     }
+}
+
+/// Describes the most urgent problem of this node.
+fn own_trouble(engine: &Engine, slow_disks: &SlowDisks) -> Option<String> {
+    if engine.phase.lacks_room() {
+        return Some(NO_ROOM.into());
+    }
+    engine
+        .memory_trouble()
+        .or_else(|| engine.raft.store().volume_trouble())
+        .or_else(|| slow_disks.trouble())
+        .or_else(|| shortage(engine))
 }
 
 fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, String)> {
@@ -129,22 +130,28 @@ fn as_observed(
 ) -> Vec<MemberStatus> {
     members.retain(|one| one.part != Part::Stranger || one.node_id == engine.own.id);
     for one in members.iter_mut().filter(|one| one.node_id != engine.own.id) {
-        (one.linked, one.trouble) = (member == Some(&one.node_id), None);
-        if let Some(known) = reported.iter().find(|known| known.node_id == one.node_id).cloned() {
-            (one.version, one.zone) = (known.version, known.zone.or(one.zone.take()));
-            (one.host_name, one.secrets) = (known.host_name.or(one.host_name.take()), known.secrets);
-            (one.lag, one.disk_full) =
-                if member.is_some() { (known.lag, known.disk_full) } else { (None, false) };
-        }
+        one.linked = member == Some(&one.node_id);
+        one.trouble = None;
+        let Some(known) = reported.iter().find(|known| known.node_id == one.node_id).cloned() else {
+            continue;
+        };
+        one.version = known.version;
+        one.zone = known.zone.or(one.zone.take());
+        one.host_name = known.host_name.or(one.host_name.take());
+        one.secrets = known.secrets;
+        // Without a link, the last report is out of date.
+        one.lag = if member.is_some() { known.lag } else { None };
+        one.disk_full = member.is_some() && known.disk_full;
     }
     members
 }
 
 /// Describes what else the node lacks, or the elections that follow from a shortage that it cannot see.
 fn shortage(engine: &Engine) -> Option<String> {
-    let found =
-        engine.raft.starvation().or_else(|| engine.snapshots.trouble()).or_else(|| engine.raft.storm());
-    found.filter(|_| engine.phase.takes_part())
+    if !engine.phase.takes_part() {
+        return None;
+    }
+    engine.raft.starvation().or_else(|| engine.snapshots.trouble()).or_else(|| engine.raft.storm())
 }
 
 fn slow_disks(engine: &Engine) -> SlowDisks {
@@ -173,7 +180,11 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
         configuration => part(configuration, &engine.own.id),
     };
     let lag = |id: &NodeId, part: Part| {
-        engine.peer_facts.lag_of(id, &engine.raft, &engine.transport).filter(|_| part != Part::Stranger)
+        if part == Part::Stranger {
+            None
+        } else {
+            engine.peer_facts.lag_of(id, &engine.raft, &engine.transport)
+        }
     };
     let own = MemberStatus {
         node_id: engine.own.id.clone(),
@@ -205,11 +216,14 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
             (Some(bound), Some(linked)) => bound != linked,
             (_, _) => false,
         };
-        let trouble = match peer.trouble {
-            _ if is_other_incarnation => Some("it lost its data, and is not admitted yet"),
-            _ if engine.raft.has_lost_entries(peer.id) => Some(PUT_BACK),
-            trouble if !peer.linked => Some(trouble.unwrap_or("not reached yet")),
-            _ => None,
+        let trouble = if is_other_incarnation {
+            Some("it lost its data, and is not admitted yet")
+        } else if engine.raft.has_lost_entries(peer.id) {
+            Some(PUT_BACK)
+        } else if !peer.linked {
+            Some(peer.trouble.unwrap_or("not reached yet"))
+        } else {
+            None
         };
         MemberStatus {
             node_id: peer.id.clone(),
@@ -236,12 +250,12 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
     });
     let mut members: Vec<MemberStatus> = core::iter::once(own).chain(peers).collect();
     members.small_sort_by(|left, right| left.node_id.cmp(&right.node_id));
-    match engine.observer.uplink().filter(|_| engine.facts().belonging() < Belonging::Expected) {
-        Some(uplink) => {
-            as_observed(engine, members, uplink.node(), reported.map_or(&[], |status| &status.members))
-        }
-        None => members,
+    if let Some(uplink) = engine.observer.uplink()
+        && engine.facts().belonging() < Belonging::Expected
+    {
+        return as_observed(engine, members, uplink.node(), reported.map_or(&[], |status| &status.members));
     }
+    members
 }
 
 pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
@@ -252,9 +266,9 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
         Phase::Halted(fault) => return Standing::Halted(fault.to_string()),
         Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
     }
-    let seated = || match engine.raft.configuration().counts(&engine.own.id, engine.own.incarnation) {
-        true => Standing::Member,
-        false => Standing::Learner,
+    let seated = || {
+        let is_voter = engine.raft.configuration().counts(&engine.own.id, engine.own.incarnation);
+        if is_voter { Standing::Member } else { Standing::Learner }
     };
     if is_seated_candidate(engine) {
         return seated();
