@@ -386,64 +386,11 @@ impl Engine {
         }
         self.admit_clients();
         if self.phase.is_opening() {
-            self.state.answer_watches(self.now, &mut self.requests);
-            self.expire();
-            self.take_disk_ops();
+            self.finish_while_opening();
         } else if self.phase.is_damaged() {
-            self.transport.tick();
-            // A tick brings up no link, so these are not messages.
-            while self.transport.next_delivery().is_some() {}
-            let may_observe = !self.recovery.is_under_way();
-            self.observer.check_observing(parts!(self), may_observe);
-            self.observer.follow_member(parts!(self));
-            self.recovery.expire(self.now, &mut self.requests);
-            self.take_disk_ops();
+            self.finish_while_damaged();
         } else if !self.is_over() {
-            self.check_bootstrap();
-            self.finish_recovery_before_election();
-            if self.slow_leaders.deadline().is_some_and(|at| at <= self.now) {
-                self.slow_leaders.run_round(parts!(self));
-            }
-            self.state.check_positions(self.now, &mut self.requests);
-            self.raft.tick();
-            self.transport.tick();
-            self.deliver_all();
-            if self.autopilot.check_at.is_some_and(|at| at <= self.now) {
-                self.check_autopilot();
-            }
-            self.state.clock.tick(self.now, &self.settings, &mut self.raft, &self.state.kv);
-            let last = loop {
-                match self.pass() {
-                    Pass::Partial => {}
-                    last => break last,
-                }
-            };
-            debug_assert!(last == Pass::Idle || !self.finds_more(), "another pass finds something to do");
-            // Before the log releases entries.
-            if self.transport.clients.has_observers() {
-                let frozen = &mut self.snapshots.frozen;
-                let limits = &self.settings.limits;
-                self.feeds.send(frozen, &self.raft, &self.state.kv, &mut self.transport, limits);
-            }
-            self.write_snapshots();
-            self.state.memory.tick(self.now, &mut self.state.kv);
-            self.announce();
-            // The recovered state may have become durable in this turn.
-            self.finish_recovery();
-            if self.requests.has_granted_reads() {
-                self.answer_reads();
-            }
-            self.state.answer_watches(self.now, &mut self.requests);
-            self.answer_admin_requests();
-            self.expire();
-            if let Some(next) = self.reported.other_leader(self.leader_and_term()) {
-                self.effects.push_back(Effect::Event(self.reported.report_leader(next)));
-                self.slow_leaders.note_leader(parts!(self));
-            }
-            self.report_not_admitted();
-            self.finish_stop();
-            self.check_fault();
-            self.take_disk_ops();
+            self.finish_while_running();
         }
         if self.requests.has_lease_reports() {
             for (handle, valid_until) in self.requests.take_lease_reports() {
@@ -457,6 +404,75 @@ impl Engine {
         if self.observer.is_active() {
             self.observer.flush(parts!(self));
         }
+    }
+
+    /// Runs the steps of a node that still reads its directory. Requests only wait or expire.
+    fn finish_while_opening(&mut self) {
+        self.state.answer_watches(self.now, &mut self.requests);
+        self.expire();
+        self.take_disk_ops();
+    }
+
+    /// Runs the steps of a node with damaged files. It takes no part in consensus, but may observe or recover.
+    fn finish_while_damaged(&mut self) {
+        self.transport.tick();
+        // A tick brings up no link, so these are not messages.
+        while self.transport.next_delivery().is_some() {}
+        let may_observe = !self.recovery.is_under_way();
+        self.observer.check_observing(parts!(self), may_observe);
+        self.observer.follow_member(parts!(self));
+        self.recovery.expire(self.now, &mut self.requests);
+        self.take_disk_ops();
+    }
+
+    /// Runs the steps of a node that serves, hands over or stops.
+    #[inline(always)]
+    fn finish_while_running(&mut self) {
+        self.check_bootstrap();
+        self.finish_recovery_before_election();
+        if self.slow_leaders.deadline().is_some_and(|at| at <= self.now) {
+            self.slow_leaders.run_round(parts!(self));
+        }
+        self.state.check_positions(self.now, &mut self.requests);
+        self.raft.tick();
+        self.transport.tick();
+        self.deliver_all();
+        if self.autopilot.check_at.is_some_and(|at| at <= self.now) {
+            self.check_autopilot();
+        }
+        self.state.clock.tick(self.now, &self.settings, &mut self.raft, &self.state.kv);
+        let last = loop {
+            match self.pass() {
+                Pass::Partial => {}
+                last => break last,
+            }
+        };
+        debug_assert!(last == Pass::Idle || !self.finds_more(), "another pass finds something to do");
+        // Before the log releases entries.
+        if self.transport.clients.has_observers() {
+            let frozen = &mut self.snapshots.frozen;
+            let limits = &self.settings.limits;
+            self.feeds.send(frozen, &self.raft, &self.state.kv, &mut self.transport, limits);
+        }
+        self.write_snapshots();
+        self.state.memory.tick(self.now, &mut self.state.kv);
+        self.announce();
+        // The recovered state may have become durable in this turn.
+        self.finish_recovery();
+        if self.requests.has_granted_reads() {
+            self.answer_reads();
+        }
+        self.state.answer_watches(self.now, &mut self.requests);
+        self.answer_admin_requests();
+        self.expire();
+        if let Some(next) = self.reported.other_leader(self.leader_and_term()) {
+            self.effects.push_back(Effect::Event(self.reported.report_leader(next)));
+            self.slow_leaders.note_leader(parts!(self));
+        }
+        self.report_not_admitted();
+        self.finish_stop();
+        self.check_fault();
+        self.take_disk_ops();
     }
 
     /// Runs requests, consensus and state once. Each of them can give the next one something to do.

@@ -5,7 +5,7 @@ use crate::engine::parts::parts;
 use crate::io::{Effect, Event};
 use crate::raft::Received;
 use crate::transport::Delivery;
-use crate::types::Fault;
+use crate::types::{Fault, Incarnation, NodeId};
 
 impl Engine {
     // Most inputs deliver nothing, and need not set up its large frame.
@@ -14,30 +14,7 @@ impl Engine {
         match delivery {
             // Before the storage is open, there is no term and no log to answer with.
             Delivery::Raft(..) | Delivery::Service(..) if self.phase.is_opening() => {}
-            Delivery::Up(peer, incarnation) => {
-                self.check_bootstrap();
-                self.raft.note_priority(&peer, self.transport.priority_of(&peer).unwrap_or_default());
-                self.raft.note_address(&peer, self.transport.address_of(&peer));
-                self.raft.note_version(&peer, self.transport.version_of(&peer));
-                self.raft.link_up(&peer, incarnation);
-                self.disk.times.link_up(&peer);
-                self.slow_leaders.link_down(&peer);
-                if self.state.kv.members().is_some_and(|members| !members.names(&peer, incarnation)) {
-                    self.introduce_to(&peer);
-                }
-                self.announced.tell(&peer, self.own.version, &self.raft, &mut self.transport);
-                self.rosters.link_up(&peer, &mut self.transport);
-                self.peer_facts.tell(&peer, &self.raft, &mut self.transport);
-                self.state.quota.link_up(
-                    &peer,
-                    self.now,
-                    self.settings.election_timeout,
-                    &mut self.transport,
-                );
-                self.state.clock.note_link();
-                self.autopilot.introduce_self(parts!(self), &peer);
-                self.autopilot.tell_handover(parts!(self), &peer);
-            }
+            Delivery::Up(peer, incarnation) => self.on_link_up(&peer, incarnation),
             Delivery::Restarted(peer) => {
                 self.raft.note_new_process(&peer);
                 self.raft.pass_over(&peer, self.now);
@@ -47,24 +24,7 @@ impl Engine {
                 self.raft.link_up_damaged(&peer);
                 self.introduce_to_damaged(&peer);
             }
-            Delivery::Down { peer, is_broken } => {
-                self.raft.link_down(&peer);
-                if is_broken {
-                    self.raft.link_broke(&peer);
-                }
-                self.rosters.link_down(&peer);
-                self.peer_facts.link_down(&peer);
-                self.admin.link_down(&peer);
-                self.slow_leaders.link_down(&peer);
-                self.state.quota.link_down(&peer);
-                self.autopilot.link_down(parts!(self), &peer);
-                self.disk.times.link_down(&peer);
-                if self.sends_requests_to(&peer) {
-                    // The leader may or may not have received what was sent over this link, even if the
-                    // link comes up again.
-                    self.requests.set_route(None);
-                }
-            }
+            Delivery::Down { peer, is_broken } => self.on_link_down(&peer, is_broken),
             // Any node certificate is enough to become a provisional peer, so its claim does not count
             // while there is a leader: the leader would know.
             Delivery::Superseded { by_provisional: true }
@@ -104,6 +64,47 @@ impl Engine {
                 self.feeds.forget(conn);
                 self.clients.left(conn, &mut self.state.watches);
             }
+        }
+    }
+
+    /// Passes a new link on to all parts, and sends the peer what it has to know about this node.
+    fn on_link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
+        self.check_bootstrap();
+        self.raft.note_priority(peer, self.transport.priority_of(peer).unwrap_or_default());
+        self.raft.note_address(peer, self.transport.address_of(peer));
+        self.raft.note_version(peer, self.transport.version_of(peer));
+        self.raft.link_up(peer, incarnation);
+        self.disk.times.link_up(peer);
+        self.slow_leaders.link_down(peer);
+        if self.state.kv.members().is_some_and(|members| !members.names(peer, incarnation)) {
+            self.introduce_to(peer);
+        }
+        self.announced.tell(peer, self.own.version, &self.raft, &mut self.transport);
+        self.rosters.link_up(peer, &mut self.transport);
+        self.peer_facts.tell(peer, &self.raft, &mut self.transport);
+        self.state.quota.link_up(peer, self.now, self.settings.election_timeout, &mut self.transport);
+        self.state.clock.note_link();
+        self.autopilot.introduce_self(parts!(self), peer);
+        self.autopilot.tell_handover(parts!(self), peer);
+    }
+
+    /// Passes the end of a link on to all parts.
+    fn on_link_down(&mut self, peer: &NodeId, is_broken: bool) {
+        self.raft.link_down(peer);
+        if is_broken {
+            self.raft.link_broke(peer);
+        }
+        self.rosters.link_down(peer);
+        self.peer_facts.link_down(peer);
+        self.admin.link_down(peer);
+        self.slow_leaders.link_down(peer);
+        self.state.quota.link_down(peer);
+        self.autopilot.link_down(parts!(self), peer);
+        self.disk.times.link_down(peer);
+        if self.sends_requests_to(peer) {
+            // The leader may or may not have received what was sent over this link, even if the
+            // link comes up again.
+            self.requests.set_route(None);
         }
     }
 }

@@ -117,36 +117,38 @@ impl Engine {
         let base = opener.base();
         match self.raft.open(&mut opener.opening, base) {
             None => {}
-            Some(Ok(recalled)) => {
-                #[cfg(any(test, feature = "inspect"))]
-                {
-                    self.disk.found = Some(self.raft.durable_records());
-                }
-                let previous = self.enter(Phase::Serving);
-                if let Phase::Opening(opener) = previous
-                    && let Some(snapshot) = opener.snapshot
-                {
-                    self.state.kv = snapshot.machine;
-                    self.state.clock.follow(&self.raft, &self.state.kv);
-                    self.reported.resync_pending = true;
-                }
-                self.own.incarnation = recalled.incarnation;
-                self.seat.is_reset = recalled.is_reset;
-                self.snapshots.recall(&self.raft, &self.state.kv);
-                // The first hello must already contain the cluster id.
-                self.note_cluster();
-                self.transport.set_ready(recalled.incarnation);
-                if let Some(replicas) = self.transport.replicas_mut() {
-                    replicas.set_stored(self.raft.addresses_in_log().cloned().collect(), self.now);
-                }
-                self.members_applied();
-                self.begin();
-            }
+            Some(Ok(recalled)) => self.finish_opening(recalled.incarnation, recalled.is_reset),
             Some(Err(what)) => {
                 let fault = opener.opening.log_is_wrong(&what);
                 self.storage_is_unusable(fault);
             }
         }
+    }
+
+    fn finish_opening(&mut self, incarnation: Incarnation, is_reset: bool) {
+        #[cfg(any(test, feature = "inspect"))]
+        {
+            self.disk.found = Some(self.raft.durable_records());
+        }
+        let previous = self.enter(Phase::Serving);
+        if let Phase::Opening(opener) = previous
+            && let Some(snapshot) = opener.snapshot
+        {
+            self.state.kv = snapshot.machine;
+            self.state.clock.follow(&self.raft, &self.state.kv);
+            self.reported.resync_pending = true;
+        }
+        self.own.incarnation = incarnation;
+        self.seat.is_reset = is_reset;
+        self.snapshots.recall(&self.raft, &self.state.kv);
+        // The first hello must already contain the cluster id.
+        self.note_cluster();
+        self.transport.set_ready(incarnation);
+        if let Some(replicas) = self.transport.replicas_mut() {
+            replicas.set_stored(self.raft.addresses_in_log().cloned().collect(), self.now);
+        }
+        self.members_applied();
+        self.begin();
     }
 
     /// The storage cannot be trusted: a damaged node waits for a reset permission, any other halts.

@@ -295,6 +295,24 @@ impl Engine {
                 return;
             }
         }
+        self.update_route();
+        if self.requests.has_nothing_to_send() {
+            return;
+        }
+        let Some(route) = self.requests.route().cloned() else { return };
+        if self.requests.take_session_request() {
+            self.request_session(&route);
+        }
+        self.send_writes(&route);
+        self.requests.refuse_late_writes();
+        if let Some((question, by_lease)) = self.requests.take_question() {
+            self.request_read_index(&route, question, by_lease);
+        }
+    }
+
+    /// Routes requests to the present leader, or nowhere while no leader can take them.
+    #[inline(always)]
+    fn update_route(&mut self) {
         let term = self.raft.term();
         match self.raft.leader() {
             Some(leader) if *leader == self.own.id => {
@@ -309,24 +327,27 @@ impl Engine {
             }
             Some(_) | None => self.requests.set_route(None),
         }
-        if self.requests.has_nothing_to_send() {
-            return;
-        }
-        let Some(route) = self.requests.route().cloned() else { return };
-        if self.requests.take_session_request() {
-            let asked = match &route {
-                Route::Here(_) => self.open_session(self.own.id.clone(), self.own.boot),
-                Route::There(leader, _) => {
-                    let is_sent = self.transport.send_service(leader, Service::OpenSession, &[]);
-                    if is_sent { Ok(()) } else { Err(WriteRejection::NotLeader) }
-                }
-            };
-            if let Err(why) = asked {
-                self.requests.session_rejected(why);
+    }
+
+    /// Asks the leader for the session that the writes of this process need.
+    fn request_session(&mut self, route: &Route) {
+        let asked = match route {
+            Route::Here(_) => self.open_session(self.own.id.clone(), self.own.boot),
+            Route::There(leader, _) => {
+                let is_sent = self.transport.send_service(leader, Service::OpenSession, &[]);
+                if is_sent { Ok(()) } else { Err(WriteRejection::NotLeader) }
             }
+        };
+        if let Err(why) = asked {
+            self.requests.session_rejected(why);
         }
+    }
+
+    /// Appends the waiting writes to the log, or forwards them to the leader while the link has room.
+    #[inline(always)]
+    fn send_writes(&mut self, route: &Route) {
         while let Some((write, attempt)) = self.requests.next_to_send() {
-            match &route {
+            match route {
                 Route::Here(_) => {
                     let own = self.own.id.clone();
                     match self.append_write(&own, write) {
@@ -353,26 +374,27 @@ impl Engine {
                 }
             }
         }
-        self.requests.refuse_late_writes();
-        if let Some((question, by_lease)) = self.requests.take_question() {
-            let asked = match &route {
-                Route::Here(_) => self.raft.ask_read(Requester::Own(question), by_lease).is_ok(),
-                Route::There(leader, _) => {
-                    let read = Service::Read { question, by_lease };
-                    if is_armed(Mutant::QuestionOfLaterTermCounts) {
-                        let members =
-                            self.state.kv.members().into_iter().flat_map(|members| members.members());
-                        for other in members.filter(|seat| seat.id != *leader) {
-                            self.transport.send_service(&other.id, read.clone(), &[]);
-                        }
+    }
+
+    /// Asks the leader for the index that waiting reads have to apply first (ReadIndex, section 6.4 of the Raft thesis).
+    #[inline(always)]
+    fn request_read_index(&mut self, route: &Route, question: u64, by_lease: bool) {
+        let asked = match route {
+            Route::Here(_) => self.raft.ask_read(Requester::Own(question), by_lease).is_ok(),
+            Route::There(leader, _) => {
+                let read = Service::Read { question, by_lease };
+                if is_armed(Mutant::QuestionOfLaterTermCounts) {
+                    let members = self.state.kv.members().into_iter().flat_map(|members| members.members());
+                    for other in members.filter(|seat| seat.id != *leader) {
+                        self.transport.send_service(&other.id, read.clone(), &[]);
                     }
-                    // Only the leader of the present term may be asked: it may take the question as a confirmation.
-                    self.transport.send_service(leader, read, &[])
                 }
-            };
-            if !asked {
-                self.requests.question_answered(question, None);
+                // Only the leader of the present term may be asked: it may take the question as a confirmation.
+                self.transport.send_service(leader, read, &[])
             }
+        };
+        if !asked {
+            self.requests.question_answered(question, None);
         }
     }
 

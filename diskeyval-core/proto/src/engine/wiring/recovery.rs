@@ -124,6 +124,7 @@ impl Recovery {
 }
 
 impl Engine {
+    /// Starts a recovery: from the files if they are damaged, and otherwise from the state and the log in memory.
     pub(in crate::engine) fn recover(&mut self, ticket: Asker, deadline: Instant) {
         if let Phase::Damaged(_, next_incarnation) = &mut self.phase {
             if self.recovery.salvaging.is_some() {
