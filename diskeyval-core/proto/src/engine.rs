@@ -158,7 +158,7 @@ impl Engine {
             return Turn::of(self);
         }
         if !self.has_begun {
-            self.begin();
+            self.start_timers();
         }
         // Consensus has to check its timers before it handles messages that arrived while this process may
         // have been suspended.
@@ -301,11 +301,11 @@ impl Engine {
             Input::Ask { ticket, request, budget } => self.ask(ticket.into(), request, budget),
             Input::Listen { changes } => self.reported.listening = changes,
             Input::Dropped { ticket } => self.requests.dropped(ticket),
-            Input::Memory(usage) => self.note_memory(usage),
+            Input::Memory(usage) => self.on_memory_report(usage),
             Input::Volume(bytes) => self.disk.volume = Some(bytes),
             Input::Date(date) => self.recovery.date = Some(date),
             Input::Secrets(secrets) => self.own.description.secrets = secrets,
-            Input::Disk { op, result } if is_damaged => self.salvage_done(op, result),
+            Input::Disk { op, result } if is_damaged => self.disk_done_while_damaged(op, result),
             Input::Disk { op, result } => self.disk_done(op, result),
             Input::Opened { conn, who, origin } => self.transport.opened(conn, who, origin),
             Input::DialFailed { dial, why } => self.transport.dial_failed(dial, why),
@@ -369,7 +369,7 @@ impl Engine {
 
     /// Passes an answer on to the program, or to the client that has asked.
     #[inline(always)]
-    fn pass_on(&mut self, asker: Asker, answer: Answer) {
+    fn route_answer(&mut self, asker: Asker, answer: Answer) {
         match asker {
             Asker::Program(ticket) => self.effects.push_back(Effect::Answer { ticket, answer }),
             Asker::Watches => self.state.end_position_check(&answer, &mut self.requests),
@@ -398,7 +398,7 @@ impl Engine {
             }
         }
         while let Some((asker, answer)) = self.requests.next_answer() {
-            self.pass_on(asker, answer);
+            self.route_answer(asker, answer);
         }
         self.transport.flush(&mut self.effects);
         if self.observer.is_active() {
@@ -447,7 +447,10 @@ impl Engine {
                 last => break last,
             }
         };
-        debug_assert!(last == Pass::Idle || !self.finds_more(), "another pass finds something to do");
+        debug_assert!(
+            last == Pass::Idle || !self.another_pass_does_work(),
+            "another pass finds something to do"
+        );
         // Before the log releases entries.
         if self.transport.clients.has_observers() {
             let frozen = &mut self.snapshots.frozen;
@@ -471,7 +474,7 @@ impl Engine {
         }
         self.report_not_admitted();
         self.finish_stop();
-        self.check_fault();
+        self.halt_on_fault();
         self.take_disk_ops();
     }
 
@@ -505,7 +508,7 @@ impl Engine {
     }
 
     /// Runs another pass. Returns `true` if it did anything.
-    fn finds_more(&mut self) -> bool {
+    fn another_pass_does_work(&mut self) -> bool {
         let queued = self.transport.queued();
         let before = (self.raft.position(), self.raft.commit(), self.state.kv.applied(), self.effects.len());
         self.pass();

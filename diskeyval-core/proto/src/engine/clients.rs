@@ -30,23 +30,23 @@ use crate::types::{
     Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, Lookups, MAX_FRAME, Measured, Op, OpResult,
     Operations, Payload, Refusal, Tally, Update, Write,
 };
-use scans::{KeptScans, NoRoom, Worth};
+use scans::{KeptScans, NoRoom, ScanStage};
 use sessions::without_lease;
 
 /// The longest time that a request may take.
-const MOST_TIME: Duration = Duration::from_secs(60);
+const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The most requests of one client at once, and besides them the most watches. Others, and the program of this node, need some of its limits.
-const MOST_ASKED: [(usize, &str); 2] = [(4096, "requests"), (16_384, "watches")];
+const MAX_PENDING: [(usize, &str); 2] = [(4096, "requests"), (16_384, "watches")];
 
 /// A session can always keep so many bytes of results.
-const FEW_RESULTS: usize = 64 << 10;
+const GUARANTEED_RESULT_BYTES: usize = 64 << 10;
 
 /// So many handshakes at once cost a node little.
-const FEW_CLIENTS: usize = 64;
+const MAX_CLIENTS_SENT_AWAY: usize = 64;
 
 /// So many forced releases wait for the log, which looks once a second.
-const FORCED_RELEASES: usize = 64;
+const MAX_FORCED_RELEASES: usize = 64;
 
 /// The requests of clients that are not answered yet.
 #[derive(Clone, Debug, Default, Hash)]
@@ -54,12 +54,12 @@ pub(super) struct Clients {
     asked: BTreeMap<u64, (ConnId, Asked)>,
     /// How many there are of each client.
     counts: BTreeMap<ConnId, Counts>,
-    last_asked: u64,
+    last_number: u64,
     /// The memory of the keys in all questions for several keys.
     key_bytes: usize,
     scans: KeptScans,
     /// When this node last knew a leader.
-    knew_leader: Instant,
+    leader_known_at: Instant,
     pub(super) latencies: Latencies,
     /// The requests of remote clients, and those of observers.
     callers: [Callers; 2],
@@ -68,9 +68,9 @@ pub(super) struct Clients {
 
 #[derive(Clone, Copy, Debug, Default, Hash)]
 struct Counts {
-    /// As [`MOST_ASKED`].
+    /// As [`MAX_PENDING`].
     all: [usize; 2],
-    /// Requests for pages, by [`Worth`].
+    /// Requests for pages, by [`ScanStage`].
     pages: [usize; 2],
 }
 
@@ -101,7 +101,7 @@ enum Asked {
     Answer {
         question: u64,
         /// `None` unless it is a page of a scan.
-        page: Option<Worth>,
+        page: Option<ScanStage>,
         begun: Option<Begun>,
         is_watch: bool,
         key_bytes: usize,
@@ -126,12 +126,12 @@ impl Clients {
 
     /// Returns the clients that wait for more than a watch, and had better ask another node. A crowd stays, and leaves by itself later.
     #[cold]
-    pub(super) fn few_that_wait(&self, transport: &Transport) -> Vec<ConnId> {
+    pub(super) fn waiting_clients_if_few(&self, transport: &Transport) -> Vec<ConnId> {
         let waits =
             |(conn, counts): &(&ConnId, &Counts)| counts.all[0] > 0 && !transport.clients.is_observer(**conn);
         let waiting: Vec<ConnId> =
-            self.counts.iter().filter(waits).map(|(conn, _)| *conn).take(FEW_CLIENTS + 1).collect();
-        if waiting.len() > FEW_CLIENTS { Vec::new() } else { waiting }
+            self.counts.iter().filter(waits).map(|(conn, _)| *conn).take(MAX_CLIENTS_SENT_AWAY + 1).collect();
+        if waiting.len() > MAX_CLIENTS_SENT_AWAY { Vec::new() } else { waiting }
     }
 
     fn tally(&mut self, conn: ConnId, server: &Server<'_>, change: impl FnOnce(&mut Tally)) {
@@ -155,31 +155,31 @@ impl Clients {
             && !is_observer
             && begun.key().starts_with(crate::types::lock_key::PREFIX)
         {
-            self.forced_releases.truncate(FORCED_RELEASES - 1);
+            self.forced_releases.truncate(MAX_FORCED_RELEASES - 1);
             self.forced_releases.push_front((done.revision, name.into(), crate::text::escape(begun.key())));
         }
     }
 
-    fn ticket(&mut self, conn: ConnId, asked: Asked) -> Asker {
-        self.last_asked += 1;
+    fn add_pending(&mut self, conn: ConnId, asked: Asked) -> Asker {
+        self.last_number += 1;
         self.key_bytes += asked.key_bytes();
-        self.asked.insert(self.last_asked, (conn, asked));
+        self.asked.insert(self.last_number, (conn, asked));
         let counts = self.counts.entry(conn).or_default();
         counts.all[usize::from(asked.is_watch())] += 1;
-        if let Asked::Answer { page: Some(worth), .. } = asked {
-            counts.pages[worth as usize] += 1;
+        if let Asked::Answer { page: Some(stage), .. } = asked {
+            counts.pages[stage as usize] += 1;
         }
-        Asker::Client(self.last_asked)
+        Asker::Client(self.last_number)
     }
 
     /// Returns a request that has an answer now.
-    fn answered(&mut self, number: u64) -> Option<(ConnId, Asked)> {
+    fn remove_pending(&mut self, number: u64) -> Option<(ConnId, Asked)> {
         let (conn, asked) = self.asked.remove(&number)?;
         self.key_bytes -= asked.key_bytes();
         if let Some(counts) = self.counts.get_mut(&conn) {
             counts.all[usize::from(asked.is_watch())] -= 1;
-            if let Asked::Answer { page: Some(worth), .. } = asked {
-                counts.pages[worth as usize] -= 1;
+            if let Asked::Answer { page: Some(stage), .. } = asked {
+                counts.pages[stage as usize] -= 1;
             }
         }
         Some((conn, asked))
@@ -187,7 +187,7 @@ impl Clients {
 
     /// Returns why this client cannot ask for more now.
     fn check_count(&self, conn: ConnId, is_watch: bool) -> Result<(), Failure> {
-        let (most, what) = MOST_ASKED[usize::from(is_watch)];
+        let (most, what) = MAX_PENDING[usize::from(is_watch)];
         if self.counts.get(&conn).is_some_and(|counts| counts.all[usize::from(is_watch)] >= most) {
             return Err(Failure::Unable(format!("{most} {what} of the client are under way")));
         }
@@ -195,9 +195,9 @@ impl Clients {
     }
 
     /// Returns why this client cannot ask for another page now.
-    fn check_pages(&self, conn: ConnId, worth: Worth) -> Result<(), Failure> {
-        let most = MOST_PAGES[worth as usize];
-        if self.counts.get(&conn).is_some_and(|counts| counts.pages[worth as usize] >= most) {
+    fn check_pages(&self, conn: ConnId, stage: ScanStage) -> Result<(), Failure> {
+        let most = MOST_PAGES[stage as usize];
+        if self.counts.get(&conn).is_some_and(|counts| counts.pages[stage as usize] >= most) {
             return Err(Failure::Unable(format!("the client waits for {most} pages of scans")));
         }
         Ok(())
@@ -215,7 +215,7 @@ impl Clients {
         self.check_count(conn, false)?;
         // The oldest pending write of a client releases all results before it, so it needs no room.
         let is_oldest = number.seq <= number.floor;
-        if !is_oldest && server.kv.results_of(number.session) > FEW_RESULTS {
+        if !is_oldest && server.kv.results_of(number.session) > GUARANTEED_RESULT_BYTES {
             server.check_results()?;
         }
         Ok(())
@@ -224,25 +224,26 @@ impl Clients {
     /// Returns for how long this node has known no leader.
     pub(super) fn leaderless_for(&mut self, knows_leader: bool, now: Instant) -> Duration {
         if knows_leader {
-            self.knew_leader = now;
+            self.leader_known_at = now;
             return Duration::ZERO;
         }
-        now.since(self.knew_leader)
+        now.since(self.leader_known_at)
     }
 
-    /// Drops the scans that clients have not continued in time, and those that keep more than `most_pinned` bytes alive.
-    pub(super) fn expire(&mut self, now: Instant, kv: &Machine, most_pinned: impl FnOnce() -> usize) {
+    /// Drops the scans that clients have not continued in time, and those that keep more than `max_pinned_bytes` bytes alive.
+    pub(super) fn expire(&mut self, now: Instant, kv: &Machine, max_pinned_bytes: impl FnOnce() -> usize) {
         if !self.scans.is_empty() {
             self.scans.expire(now);
-            self.scans.limit_memory(kv, most_pinned());
+            self.scans.limit_memory(kv, max_pinned_bytes());
         }
     }
 
     /// A client has left. Nobody waits for the answers to its requests.
-    pub(super) fn left(&mut self, conn: ConnId, watches: &mut Watches) {
+    pub(super) fn on_disconnect(&mut self, conn: ConnId, watches: &mut Watches) {
         // Keys take their memory until the read has ended.
-        let of_it = self.asked.extract_if(.., |_, (other, asked)| *other == conn && asked.key_bytes() == 0);
-        for (number, _) in of_it {
+        let abandoned =
+            self.asked.extract_if(.., |_, (other, asked)| *other == conn && asked.key_bytes() == 0);
+        for (number, _) in abandoned {
             watches.cancel(Asker::Client(number));
         }
         self.scans.end_connection(conn);
@@ -262,9 +263,9 @@ impl Clients {
                 self.open_session(conn, client, session, ttl, server);
             }
             ClientMessage::EndSession { session } => {
-                let ticket = self.ticket(conn, Asked::Nothing);
+                let asker = self.add_pending(conn, Asked::Nothing);
                 let write = ClientWrite { client, number: None };
-                server.write(ticket, write, Op::lease(LeaseAction::Revoke(session)));
+                server.write(asker, write, Op::lease(LeaseAction::Revoke(session)));
             }
             ClientMessage::Write { attempt, within, entry } => {
                 let write = Entry::parse(entry).map(|entry| entry.payload);
@@ -288,14 +289,18 @@ impl Clients {
                 let operations = without_lease(operations, number.session);
                 let operations = Operations { client: Some(client), ..operations };
                 let begun = Measured::Write.begin("write", operations.first_key(), server.now);
-                let ticket = self.ticket(conn, Asked::Write { seq, attempt, begun });
-                let deadline = server.now + Duration::from_millis(within).min(MOST_TIME);
-                server.requests.batch_of_client(ticket, operations, deadline);
+                let asker = self.add_pending(conn, Asked::Write { seq, attempt, begun });
+                let deadline = server.now + Duration::from_millis(within).min(MAX_REQUEST_TIMEOUT);
+                server.requests.batch_of_client(asker, operations, deadline);
             }
             ClientMessage::Ask { question, within, seen, what } => {
-                match self.question(conn, question, seen, what, server) {
+                match self.request_for_question(conn, question, seen, what, server) {
                     Ok((asker, request)) => {
-                        return Some((asker, request, Duration::from_millis(within).min(MOST_TIME)));
+                        return Some((
+                            asker,
+                            request,
+                            Duration::from_millis(within).min(MAX_REQUEST_TIMEOUT),
+                        ));
                     }
                     Err(failure) => server.answer(conn, question, Err(failure)),
                 }
@@ -320,32 +325,32 @@ impl Clients {
     }
 
     /// Returns the request that answers a question.
-    fn question(
+    fn request_for_question(
         &mut self,
         conn: ConnId,
         question: u64,
         seen: u64,
-        what: ClientQuestion,
+        content: ClientQuestion,
         server: &Server<'_>,
     ) -> Result<(Asker, Request), Failure> {
         if server.transport.clients.is_behind(conn) {
             return Err(unread_answers());
         }
-        let is_watch = matches!(what, ClientQuestion::Watch { .. });
+        let is_watch = matches!(content, ClientQuestion::Watch { .. });
         self.check_count(conn, is_watch)?;
-        let page = match what {
-            ClientQuestion::Scan { .. } => Some(Worth::Begun),
-            ClientQuestion::NextPage(_) => Some(Worth::Continued),
+        let page = match content {
+            ClientQuestion::Scan { .. } => Some(ScanStage::Begun),
+            ClientQuestion::NextPage(_) => Some(ScanStage::Continued),
             ClientQuestion::Get { .. }
             | ClientQuestion::Watch { .. }
             | ClientQuestion::Status
             | ClientQuestion::Keys { .. } => None,
         };
-        if let Some(worth) = page {
-            self.check_pages(conn, worth)?;
+        if let Some(stage) = page {
+            self.check_pages(conn, stage)?;
         }
         let mut key_bytes = 0;
-        let request = match what {
+        let request = match content {
             ClientQuestion::Keys { keys, read } => {
                 key_bytes = keys.iter().map(|key| key.len() + 2 * size_of::<Bytes>()).sum();
                 if self.key_bytes > server.limits.buffer_bytes / 2 {
@@ -380,12 +385,12 @@ impl Clients {
             ClientQuestion::Status => Request::Status,
         };
         let asked = Asked::Answer { question, page, begun: request.begin(server.now), is_watch, key_bytes };
-        Ok((self.ticket(conn, asked), request))
+        Ok((self.add_pending(conn, asked), request))
     }
 
     /// Passes an answer on to the client that has asked.
     pub(super) fn answer(&mut self, number: u64, answer: Answer, server: &mut Server<'_>) {
-        let Some((conn, asked)) = self.answered(number) else { return };
+        let Some((conn, asked)) = self.remove_pending(number) else { return };
         if let Asked::Write { begun, .. } | Asked::Answer { begun: Some(begun), .. } = &asked {
             self.measure(conn, begun, &answer, server);
         }
@@ -443,11 +448,11 @@ impl Clients {
         &mut self,
         conn: ConnId,
         answer: Answer,
-        page: Option<Worth>,
+        page: Option<ScanStage>,
         server: &Server<'_>,
     ) -> Result<ClientReply, Failure> {
-        let worth = page.unwrap_or(Worth::Begun);
-        if worth == Worth::Begun && !server.transport.clients.has_room(conn, server.limits.buffer_bytes) {
+        let stage = page.unwrap_or(ScanStage::Begun);
+        if stage == ScanStage::Begun && !server.transport.clients.has_room(conn, server.limits.buffer_bytes) {
             return Err(unread_answers());
         }
         Ok(match answer {
@@ -456,7 +461,7 @@ impl Clients {
             }
             Answer::Scanned(page) => {
                 let page = *page.map_err(|error| failure(&error))?;
-                let next = page.next.map(|scan| self.scans.keep(conn, worth, scan, server.now));
+                let next = page.next.map(|scan| self.scans.keep(conn, stage, scan, server.now));
                 let next = next.transpose().map_err(|NoRoom| {
                     Failure::Unable("the client reads too many ranges of several pages at once".into())
                 })?;

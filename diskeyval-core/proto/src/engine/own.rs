@@ -78,8 +78,8 @@ impl OwnSeat {
     /// The members at this index include this node. Returns `true` if that is news.
     pub(super) fn admit(&mut self, applied: Index) -> bool {
         // A node that was away may have missed both its removal and the entry that added it again.
-        let returns = self.removed_by.is_some_and(|by| by <= applied);
-        let is_news = !self.admitted || returns;
+        let is_added_again = self.removed_by.is_some_and(|by| by <= applied);
+        let is_news = !self.admitted || is_added_again;
         if is_news {
             self.admitted = true;
             self.removed_by = None;

@@ -16,7 +16,7 @@ use crate::types::{Configuration, Instant, Membership};
 pub(super) use belonging::{Belonging, InLog};
 
 /// The status has so many of the latest decisions.
-const DECISIONS: usize = 8;
+const MAX_DECISIONS: usize = 8;
 
 /// A node, to read.
 #[derive(Clone, Copy)]
@@ -83,7 +83,7 @@ impl Parts<'_> {
 
     /// Reports a decision to the program, and keeps it for the status.
     pub(super) fn decide(&mut self, what: String) {
-        if self.decisions.len() == DECISIONS {
+        if self.decisions.len() == MAX_DECISIONS {
             self.decisions.pop_front();
         }
         self.decisions.push_back(what.clone());

@@ -12,21 +12,22 @@ use crate::types::{Action, ConnId, KeyRange, Level, Op, Operations};
 
 impl Server<'_> {
     /// Returns the name of a client. An observer has none here: it may do what a member may.
-    fn restricted(&self, conn: ConnId) -> Option<&str> {
+    fn restricted_name(&self, conn: ConnId) -> Option<&str> {
         let (name, _) = self.transport.clients.client(conn)?;
         if self.transport.clients.is_observer(conn) { None } else { Some(name) }
     }
 
     pub(super) fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), String> {
         // A watch and a scan of several pages keep their range. The longest one that is useful ends right after the longest key.
-        let longest = self.limits.max_key + 1;
+        let max_bound_bytes = self.limits.max_key + 1;
         for bound in [Some(range.start()), range.end()].into_iter().flatten() {
-            check_part("bound of a range", bound.len(), longest).map_err(|refusal| refusal.to_string())?;
+            check_part("bound of a range", bound.len(), max_bound_bytes)
+                .map_err(|refusal| refusal.to_string())?;
         }
-        let Some(name) = self.restricted(conn) else { return Ok(()) };
-        let may =
+        let Some(name) = self.restricted_name(conn) else { return Ok(()) };
+        let covers_range =
             |prefix: &str| range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())));
-        if !self.transport.clients.access_of(name).any(|access| may(&access.prefix)) {
+        if !self.transport.clients.access_of(name).any(|access| covers_range(&access.prefix)) {
             return Err(format!("the client {name} may not read these keys here"));
         }
         Ok(())
@@ -34,9 +35,9 @@ impl Server<'_> {
 
     /// Returns the prefixes of the keys that a client may change.
     pub(super) fn prefixes_to_write(&self, conn: ConnId) -> Result<Vec<&str>, String> {
-        let Some(name) = self.restricted(conn) else { return Ok(Vec::new()) };
-        let may_write = self.transport.clients.access_of(name).filter(|access| !access.read_only);
-        let prefixes: Vec<&str> = may_write.map(|access| &access.prefix[..]).collect();
+        let Some(name) = self.restricted_name(conn) else { return Ok(Vec::new()) };
+        let writable = self.transport.clients.access_of(name).filter(|access| !access.read_only);
+        let prefixes: Vec<&str> = writable.map(|access| &access.prefix[..]).collect();
         if prefixes.is_empty() {
             return Err(format!("the client {name} may not write here"));
         }
@@ -44,7 +45,7 @@ impl Server<'_> {
     }
 
     pub(super) fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
-        let Some(name) = self.restricted(conn) else { return Ok(()) };
+        let Some(name) = self.restricted_name(conn) else { return Ok(()) };
         if operations.level > Level::Two {
             return Err("only nodes write operations of level 3".into());
         }
@@ -53,11 +54,11 @@ impl Server<'_> {
             return Ok(());
         }
         let access = self.prefixes_to_write(conn)?;
-        let may = |op: &Op| {
+        let is_allowed = |op: &Op| {
             matches!(op.action, Action::Lease(_))
                 || access.iter().any(|prefix| op.key.starts_with(prefix.as_bytes()))
         };
-        if !operations.iter().all(|op| may(&op)) {
+        if !operations.iter().all(|op| is_allowed(&op)) {
             return Err(format!("the client {name} may only write keys that begin with {access:?} here"));
         }
         Ok(())

@@ -3,8 +3,8 @@
 //! A client that reads a range to its end asks for the next page at once. Many pages are never asked for, since a program often
 //! needs only the first keys of a range, but no client says so. These rules decide what is kept, for each client by itself:
 //!
-//! 1. A page is kept for [`KEPT_FOR`], or for [`KEPT_AT_LEAST`] if there are [`MANY`].
-//! 2. There are never more than [`MOST`]. The oldest of the scans that were not continued makes room.
+//! 1. A page is kept for [`MAX_AGE`], or for [`MIN_AGE`] if there are [`MANY_PAGES`].
+//! 2. There are never more than [`MAX_PAGES`]. The oldest of the scans that were not continued makes room.
 //! 3. A scan that was continued is not dropped for a new one, which has to wait. Otherwise, scans that are read at the same time
 //!    could drop each other for ever.
 //!
@@ -19,43 +19,43 @@ use crate::kv::{Machine, Scan, Usage};
 use crate::mutants::mutate;
 use crate::types::{ConnId, Instant};
 
-const KEPT_FOR: Duration = Duration::from_secs(30);
+const MAX_AGE: Duration = Duration::from_secs(30);
 
 /// A client that reads on, and has a node that serves it, asks within this time.
-const KEPT_AT_LEAST: Duration = Duration::from_secs(2);
+const MIN_AGE: Duration = Duration::from_secs(2);
 
-const MANY: usize = 64;
-const MOST: usize = 1024;
+const MANY_PAGES: usize = 64;
+const MAX_PAGES: usize = 1024;
 
 /// The next pages that clients can ask for.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct KeptScans {
     /// By their numbers, so the oldest is the first.
-    pages: BTreeMap<u64, Kept>,
+    pages: BTreeMap<u64, KeptPage>,
     /// The pages of each client, in the order in which they make room.
-    of_clients: BTreeMap<ConnId, BTreeSet<(Worth, u64)>>,
-    last: u64,
+    of_clients: BTreeMap<ConnId, BTreeSet<(ScanStage, u64)>>,
+    last_number: u64,
     /// The states that pages read, by their revision, and the sum of their sizes.
-    states: BTreeMap<u64, Pinned>,
+    states: BTreeMap<u64, PinnedState>,
     state_bytes: usize,
 }
 
 #[derive(Clone, Debug, Hash)]
-struct Pinned {
+struct PinnedState {
     usage: Usage,
     pages: BTreeSet<u64>,
 }
 
 #[derive(Clone, Debug, Hash)]
-struct Kept {
+struct KeptPage {
     conn: ConnId,
-    worth: Worth,
+    stage: ScanStage,
     since: Instant,
     scan: Scan,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Worth {
+pub(super) enum ScanStage {
     /// The client has the first page.
     Begun,
     /// The client has asked for more than the first page.
@@ -79,56 +79,56 @@ impl KeptScans {
         self.remove(number).map(|kept| kept.scan)
     }
 
-    /// Keeps a page for a client, and returns its number. There is always room for a scan that is [`Continued`](Worth::Continued).
+    /// Keeps a page for a client, and returns its number. There is always room for a scan that is [`Continued`](ScanStage::Continued).
     pub(super) fn keep(
         &mut self,
         conn: ConnId,
-        worth: Worth,
+        stage: ScanStage,
         scan: Scan,
         now: Instant,
     ) -> Result<u64, NoRoom> {
-        while let Some((count, first, number)) = self.first_of(conn) {
-            let is_old = self.pages.get(&number).is_none_or(|kept| now.since(kept.since) >= KEPT_AT_LEAST);
-            let needs_room = count >= MOST || (count >= MANY && is_old);
+        while let Some((count, stage_to_drop, number)) = self.next_to_drop(conn) {
+            let is_old = self.pages.get(&number).is_none_or(|kept| now.since(kept.since) >= MIN_AGE);
+            let needs_room = count >= MAX_PAGES || (count >= MANY_PAGES && is_old);
             mutate!(needs_room, NewScanDropsTheOldest => true);
             if !needs_room {
                 break;
             }
-            let may_drop = first == Worth::Begun || is_old;
+            let may_drop = stage_to_drop == ScanStage::Begun || is_old;
             mutate!(may_drop, NewScanDropsTheOldest => true);
             if !may_drop {
                 return Err(NoRoom);
             }
             self.remove(number);
         }
-        self.last += 1;
+        self.last_number += 1;
         if let Some(view) = scan.view() {
             let pinned = self.states.entry(view.revision()).or_insert_with(|| {
                 self.state_bytes += view.usage.bytes;
-                Pinned { usage: view.usage, pages: BTreeSet::new() }
+                PinnedState { usage: view.usage, pages: BTreeSet::new() }
             });
-            pinned.pages.insert(self.last);
+            pinned.pages.insert(self.last_number);
         }
-        self.pages.insert(self.last, Kept { conn, worth, since: now, scan });
-        self.of_clients.entry(conn).or_default().insert((worth, self.last));
-        Ok(self.last)
+        self.pages.insert(self.last_number, KeptPage { conn, stage, since: now, scan });
+        self.of_clients.entry(conn).or_default().insert((stage, self.last_number));
+        Ok(self.last_number)
     }
 
     /// Drops the pages whose time is over.
     pub(super) fn expire(&mut self, now: Instant) {
         while let Some((number, kept)) = self.pages.first_key_value()
-            && now.since(kept.since) >= KEPT_FOR
+            && now.since(kept.since) >= MAX_AGE
         {
             let number = *number;
             self.remove(number);
         }
     }
 
-    /// Drops the pages of the oldest states while the states can keep more than `most` bytes alive besides the present one.
-    pub(super) fn limit_memory(&mut self, kv: &Machine, most: usize) {
+    /// Drops the pages of the oldest states while the states can keep more than `max_bytes` bytes alive besides the present one.
+    pub(super) fn limit_memory(&mut self, kv: &Machine, max_bytes: usize) {
         while let Some((_, oldest)) = self.states.first_key_value()
             && kv.replaced_since(oldest.usage).min(self.state_bytes as u64)
-                > most.max(oldest.usage.bytes) as u64
+                > max_bytes.max(oldest.usage.bytes) as u64
         {
             for number in oldest.pages.clone() {
                 self.remove(number);
@@ -144,12 +144,12 @@ impl KeptScans {
     }
 
     /// Returns how many pages a client has, and the one that makes room next.
-    fn first_of(&self, conn: ConnId) -> Option<(usize, Worth, u64)> {
-        let own = self.of_clients.get(&conn)?;
-        own.first().map(|(worth, number)| (own.len(), *worth, *number))
+    fn next_to_drop(&self, conn: ConnId) -> Option<(usize, ScanStage, u64)> {
+        let client_pages = self.of_clients.get(&conn)?;
+        client_pages.first().map(|(stage, number)| (client_pages.len(), *stage, *number))
     }
 
-    fn remove(&mut self, number: u64) -> Option<Kept> {
+    fn remove(&mut self, number: u64) -> Option<KeptPage> {
         let kept = self.pages.remove(&number)?;
         if let Some(view) = kept.scan.view()
             && let Entry::Occupied(mut pinned) = self.states.entry(view.revision())
@@ -159,9 +159,9 @@ impl KeptScans {
                 self.state_bytes -= pinned.remove().usage.bytes;
             }
         }
-        if let Some(own) = self.of_clients.get_mut(&kept.conn) {
-            own.remove(&(kept.worth, number));
-            if own.is_empty() {
+        if let Some(client_pages) = self.of_clients.get_mut(&kept.conn) {
+            client_pages.remove(&(kept.stage, number));
+            if client_pages.is_empty() {
                 self.of_clients.remove(&kept.conn);
             }
         }
@@ -182,12 +182,12 @@ mod tests {
         Instant::ZERO + Duration::from_millis(millis)
     }
 
-    fn keep(scans: &mut KeptScans, conn: ConnId, worth: Worth, now: Instant) -> Result<u64, NoRoom> {
-        scans.keep(conn, worth, KeyRange::all().into(), now)
+    fn keep(scans: &mut KeptScans, conn: ConnId, stage: ScanStage, now: Instant) -> Result<u64, NoRoom> {
+        scans.keep(conn, stage, KeyRange::all().into(), now)
     }
 
     fn begin(scans: &mut KeptScans, now: Instant) -> u64 {
-        keep(scans, WEB, Worth::Begun, now).expect("there is room")
+        keep(scans, WEB, ScanStage::Begun, now).expect("there is room")
     }
 
     #[test]
@@ -215,22 +215,25 @@ mod tests {
     #[test]
     fn a_scan_that_is_read_on_is_not_dropped_for_a_new_one() {
         let mut scans = KeptScans::default();
-        let begun: Vec<u64> = (0..=MOST).map(|_| begin(&mut scans, at(0))).collect();
+        let begun: Vec<u64> = (0..=MAX_PAGES).map(|_| begin(&mut scans, at(0))).collect();
         assert!(scans.take(WEB, begun[0]).is_none(), "it has made room for the last one");
         let mut continued = Vec::new();
         for number in &begun[1..] {
             assert!(scans.take(WEB, *number).is_some());
-            continued.push(keep(&mut scans, WEB, Worth::Continued, at(1)).expect("there is room"));
+            continued.push(keep(&mut scans, WEB, ScanStage::Continued, at(1)).expect("there is room"));
         }
-        assert_eq!(keep(&mut scans, WEB, Worth::Begun, at(1)), Err(NoRoom));
-        assert!(keep(&mut scans, ConnId(2), Worth::Begun, at(1)).is_ok(), "others have room of their own");
+        assert_eq!(keep(&mut scans, WEB, ScanStage::Begun, at(1)), Err(NoRoom));
+        assert!(
+            keep(&mut scans, ConnId(2), ScanStage::Begun, at(1)).is_ok(),
+            "others have room of their own"
+        );
         // All are read in one turn, and new ones begin before the pages that follow are kept.
         assert!(continued.iter().all(|number| scans.take(WEB, *number).is_some()));
-        for _ in 0..MOST {
+        for _ in 0..MAX_PAGES {
             begin(&mut scans, at(2));
         }
-        assert!(continued.iter().all(|_| keep(&mut scans, WEB, Worth::Continued, at(2)).is_ok()));
-        assert_eq!(scans.of_clients[&WEB].len(), MOST);
+        assert!(continued.iter().all(|_| keep(&mut scans, WEB, ScanStage::Continued, at(2)).is_ok()));
+        assert_eq!(scans.of_clients[&WEB].len(), MAX_PAGES);
     }
 
     #[test]
@@ -241,6 +244,6 @@ mod tests {
         }
         assert_eq!(scans.pages.len(), 200, "those of the last two seconds");
         begin(&mut scans, at(40_000));
-        assert_eq!(scans.pages.len(), MANY);
+        assert_eq!(scans.pages.len(), MANY_PAGES);
     }
 }

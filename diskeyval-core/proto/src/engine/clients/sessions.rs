@@ -12,10 +12,10 @@ use crate::types::{
 };
 
 /// The longest time to live of a session.
-const MOST_TTL: Duration = Duration::from_secs(60);
+const MAX_SESSION_TTL: Duration = Duration::from_secs(60);
 
 /// The time to grant or renew a session.
-const SESSION_WITHIN: Duration = Duration::from_secs(2);
+const SESSION_WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Clients {
     /// Grants a session, or renews one. The client gets its answer once that write is applied, or at once if it is refused.
@@ -27,7 +27,7 @@ impl Clients {
         ttl: u64,
         server: &mut Server<'_>,
     ) {
-        let ttl = Duration::from_millis(ttl).clamp(SESSION_WITHIN, MOST_TTL);
+        let ttl = Duration::from_millis(ttl).clamp(SESSION_WRITE_TIMEOUT, MAX_SESSION_TTL);
         let action = session.map_or(LeaseAction::Grant(ttl), LeaseAction::Renew);
         // A client that may only read needs no session.
         if let Err(why) = server.prefixes_to_write(conn) {
@@ -41,37 +41,37 @@ impl Clients {
             if let Err(failure) = server.check_results() {
                 return server.answer_session(conn, Err(failure));
             }
-            self.end_former_sessions(conn, server);
+            self.end_previous_sessions(conn, server);
         }
-        let ticket = self.ticket(conn, Asked::Session(session));
-        server.write(ticket, ClientWrite { client, number: None }, Op::lease(action));
+        let asker = self.add_pending(conn, Asked::Session(session));
+        server.write(asker, ClientWrite { client, number: None }, Op::lease(action));
     }
 
     /// Ends the sessions of former processes. This node can do that: a client uses no leases but its own.
-    fn end_former_sessions(&mut self, conn: ConnId, server: &mut Server<'_>) {
-        let former = server.former_sessions(conn).into_iter().take(MAX_OPERATIONS);
-        let revoke: Vec<Op> = former.map(|session| Op::lease(LeaseAction::Revoke(session))).collect();
+    fn end_previous_sessions(&mut self, conn: ConnId, server: &mut Server<'_>) {
+        let previous = server.previous_sessions(conn).into_iter().take(MAX_OPERATIONS);
+        let revoke: Vec<Op> = previous.map(|session| Op::lease(LeaseAction::Revoke(session))).collect();
         if let Ok(operations) = Batch::from(revoke).independent().into_operations() {
-            let ticket = self.ticket(conn, Asked::Nothing);
-            server.requests.batch_of_client(ticket, operations, server.now + SESSION_WITHIN);
+            let asker = self.add_pending(conn, Asked::Nothing);
+            server.requests.batch_of_client(asker, operations, server.now + SESSION_WRITE_TIMEOUT);
         }
     }
 }
 
 impl Server<'_> {
     /// Returns the sessions of former processes that are the same instance as this client, and leases of theirs without keys.
-    fn former_sessions(&self, conn: ConnId) -> Vec<LeaseId> {
+    fn previous_sessions(&self, conn: ConnId) -> Vec<LeaseId> {
         let key = self.transport.clients.client(conn).filter(|(name, key)| key.is_instance_of(name));
         let Some((_, key)) = key else { return Vec::new() };
-        let former = self.kv.expiries().without_keys(|owner| key.replaces(ClientKey(owner)));
-        mutate!(former, FormerInstanceKeepsItsSession => Vec::new());
-        former
+        let previous = self.kv.expiries().without_keys(|owner| key.replaces(ClientKey(owner)));
+        mutate!(previous, FormerInstanceKeepsItsSession => Vec::new());
+        previous
     }
 
     /// Returns a session that was granted. The client must not use it before those of former processes have ended. One that was
     /// granted later belongs to the next process, which ends this one.
     pub(super) fn granted(&self, conn: ConnId, session: LeaseId) -> Result<Option<LeaseId>, Failure> {
-        if self.former_sessions(conn).into_iter().any(|former| former < session) {
+        if self.previous_sessions(conn).into_iter().any(|previous| previous < session) {
             return Err(Failure::Unable("the session of the former process has not ended yet".into()));
         }
         Ok(Some(session))
@@ -83,10 +83,10 @@ impl Server<'_> {
     }
 
     /// Carries out an operation that concerns the session of a client.
-    pub(super) fn write(&mut self, ticket: Asker, write: ClientWrite, op: Op) {
+    pub(super) fn write(&mut self, asker: Asker, write: ClientWrite, op: Op) {
         if let Ok(operations) = Batch::from(op).into_operations() {
             let operations = Operations { client: Some(Box::new(write)), ..operations };
-            self.requests.batch_of_client(ticket, operations, self.now + SESSION_WITHIN);
+            self.requests.batch_of_client(asker, operations, self.now + SESSION_WRITE_TIMEOUT);
         }
     }
 }

@@ -29,13 +29,13 @@ pub(in crate::engine) struct NextIncarnation {
 /// Takes the messages of the last turn from the transport. Returns `true` if one of them permits this damaged node to reset its
 /// storage.
 pub(in crate::engine) fn take_reset_permission(transport: &mut Transport) -> bool {
-    let mut is_offered = false;
+    let mut is_permitted = false;
     while let Some(delivery) = transport.next_delivery() {
         match delivery {
             // A provisional peer may have replaced all known members, or may lie. It counts only while
             // no known member is there.
             Delivery::Raft(from, message) if is_reset_permission(&message) => {
-                is_offered |= transport.is_peer(&from) || transport.has_no_member_link();
+                is_permitted |= transport.is_peer(&from) || transport.has_no_member_link();
             }
             Delivery::Service(from, Service::Members { known }, _) if transport.is_peer(&from) => {
                 transport.add_reported_members(known);
@@ -43,5 +43,5 @@ pub(in crate::engine) fn take_reset_permission(transport: &mut Transport) -> boo
             _ => {}
         }
     }
-    is_offered
+    is_permitted
 }

@@ -33,9 +33,9 @@ impl Opener {
         result: Result<DiskDone, DiskError>,
     ) -> Result<(), StorageFault> {
         self.opening.done(op, result)?;
-        for piece in self.opening.take_pieces() {
+        for chunk in self.opening.take_pieces() {
             let decoder = self.decoder.get_or_insert_default();
-            decoder.push(&piece).map_err(|why| self.opening.snapshot_is_wrong(&alloc::format!("{why}")))?;
+            decoder.push(&chunk).map_err(|why| self.opening.snapshot_is_wrong(&alloc::format!("{why}")))?;
         }
         if self.opening.has_read_snapshot()
             && let Some(decoder) = self.decoder.take()

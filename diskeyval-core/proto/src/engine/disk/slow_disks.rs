@@ -18,11 +18,11 @@ use crate::raft::{DurableMessage, LeaderMessage, Outgoing};
 use crate::types::{EntryId, Index, Instant, NodeId, OpId, SlowDisks, Term};
 
 /// A measurement counts for so many election timeouts, and at least so long. An idle node takes no new one.
-const VALID_TIMEOUTS: u32 = 10;
-const VALID_AT_LEAST: Duration = Duration::from_secs(5);
+const VALIDITY_IN_TIMEOUTS: u32 = 10;
+const MIN_VALIDITY: Duration = Duration::from_secs(5);
 
 /// How many unanswered vote requests to one peer are remembered.
-const MOST_ASKED: usize = 16;
+const MAX_VOTE_REQUESTS: usize = 16;
 
 /// How long the fsyncs of this node take, and the answers of its peers that need one.
 #[derive(Clone, Debug, Default)]
@@ -30,7 +30,7 @@ pub(in crate::engine) struct DiskTimes {
     /// The fsyncs that have not ended, each with the time of its request. They end in this order.
     syncs: VecDeque<(OpId, Instant)>,
     /// The last fsync, and the one before.
-    own: [Measurement; 2],
+    last_fsyncs: [Measurement; 2],
     /// The linked peers, ordered by id.
     peers: Vec<(NodeId, Peer)>,
 }
@@ -38,7 +38,7 @@ pub(in crate::engine) struct DiskTimes {
 #[derive(Clone, Debug, Default)]
 struct Peer {
     /// The vote requests without an answer.
-    asked: VecDeque<(Term, Instant)>,
+    vote_requests: VecDeque<(Term, Instant)>,
     /// One append without an acknowledgement: its term and its last index.
     appended: Option<(EntryId, Instant)>,
     answer: Measurement,
@@ -57,31 +57,31 @@ impl Measurement {
 
     /// Returns how long it took, or zero if that is too long ago.
     fn recent(self, now: Instant, timeout: Duration) -> Duration {
-        let is_recent = now.since(self.ended) < VALID_AT_LEAST.max(timeout * VALID_TIMEOUTS);
+        let is_recent = now.since(self.ended) < MIN_VALIDITY.max(timeout * VALIDITY_IN_TIMEOUTS);
         if is_recent { self.took } else { Duration::ZERO }
     }
 }
 
 impl DiskTimes {
     pub(in crate::engine) fn requested(&mut self, ops: &[(OpId, DiskOp)], now: Instant) {
-        let syncs = ops.iter().filter(|(_, what)| matches!(what, DiskOp::Sync { .. }));
+        let syncs = ops.iter().filter(|(_, op)| matches!(op, DiskOp::Sync { .. }));
         self.syncs.extend(syncs.map(|(op, _)| (*op, now)));
     }
 
     pub(in crate::engine) fn done(&mut self, op: OpId, now: Instant) {
         while let Some((sync, requested)) = self.syncs.pop_front_if(|(sync, _)| sync.0 <= op.0) {
             // The wait for the fsync before does not count. Nor does an fsync whose result comes together with that one.
-            let began = requested.max(self.own[0].ended);
+            let began = requested.max(self.last_fsyncs[0].ended);
             if sync == op && (began < now || requested == now) {
-                self.own = [Measurement::new(began, now), self.own[0]];
+                self.last_fsyncs = [Measurement::new(began, now), self.last_fsyncs[0]];
             }
         }
     }
 
     pub(in crate::engine) fn link_up(&mut self, peer: &NodeId) {
         self.link_down(peer);
-        let place = self.peers.partition_point(|(id, _)| id < peer);
-        self.peers.insert(place, (peer.clone(), Peer::default()));
+        let position = self.peers.partition_point(|(id, _)| id < peer);
+        self.peers.insert(position, (peer.clone(), Peer::default()));
     }
 
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
@@ -101,10 +101,10 @@ impl DiskTimes {
         let Some(peer) = self.peer(to) else { return };
         match message {
             Outgoing::DurableMessage(DurableMessage::VoteRequest(request)) if !request.pre => {
-                if peer.asked.len() == MOST_ASKED {
-                    peer.asked.pop_front();
+                if peer.vote_requests.len() == MAX_VOTE_REQUESTS {
+                    peer.vote_requests.pop_front();
                 }
-                peer.asked.push_back((request.term, now));
+                peer.vote_requests.push_back((request.term, now));
             }
             Outgoing::LeaderMessage(LeaderMessage::Append(append), count @ 1..)
                 if peer.appended.is_none_or(|(last, _)| last.term != append.term) =>
@@ -122,8 +122,8 @@ impl DiskTimes {
         let began = match message {
             // A pre-vote or a refusal may need no fsync.
             DurableMessage::VoteReply { term, pre: false, granted: true } => {
-                peer.asked.retain(|(asked, _)| asked >= term);
-                peer.asked.pop_front_if(|(asked, _)| asked == term).map(|(_, at)| at)
+                peer.vote_requests.retain(|(asked, _)| asked >= term);
+                peer.vote_requests.pop_front_if(|(asked, _)| asked == term).map(|(_, at)| at)
             }
             DurableMessage::Appended { term, matched } => peer
                 .appended
@@ -143,22 +143,22 @@ impl DiskTimes {
         }
     }
 
-    /// Returns what is too slow for this election timeout. `leads` is the term in which this node leads, if it does.
+    /// Returns what is too slow for this election timeout. `leader_term` is the term in which this node leads, if it does.
     pub(in crate::engine) fn too_slow(
         &self,
         now: Instant,
         timeout: Duration,
-        leads: Option<Term>,
+        leader_term: Option<Term>,
     ) -> SlowDisks {
-        let [last, before] = self.own;
+        let [last, before] = self.last_fsyncs;
         let waiting = self.syncs.front().map(|(_, requested)| now.since((*requested).max(last.ended)));
         // A single fsync that lets a leader stay is no reason to act.
-        let least = if before.took >= timeout / 2 { timeout / 2 } else { timeout };
-        let took = Some(last.recent(now, timeout)).filter(|took| *took >= least);
+        let threshold = if before.took >= timeout / 2 { timeout / 2 } else { timeout };
+        let took = Some(last.recent(now, timeout)).filter(|took| *took >= threshold);
         let fsync = took.max(waiting.filter(|waiting| *waiting >= timeout));
         let slow = |(id, peer): &(NodeId, Peer)| {
             let waiting =
-                peer.appended.filter(|(last, _)| Some(last.term) == leads).map(|(_, at)| now.since(at));
+                peer.appended.filter(|(last, _)| Some(last.term) == leader_term).map(|(_, at)| now.since(at));
             let took = peer.answer.recent(now, timeout).max(waiting.unwrap_or_default());
             (took >= timeout).then(|| (id.clone(), took))
         };

@@ -41,68 +41,68 @@ impl Engine {
             .collect()
     }
 
-    pub(in crate::engine) fn ask(&mut self, ticket: Asker, request: Request, budget: Duration) {
-        if let Err(why) = self.check_request(&request, matches!(ticket, Asker::Client(_))) {
-            return self.requests.refuse(ticket, &request, why);
+    pub(in crate::engine) fn ask(&mut self, asker: Asker, request: Request, budget: Duration) {
+        if let Err(why) = self.check_request(&request, matches!(asker, Asker::Client(_))) {
+            return self.requests.refuse(asker, &request, why);
         }
         let deadline = self.now + budget;
         match request {
-            Request::Write(command) => self.requests.write(ticket, command, deadline),
-            Request::Batch(batch) => self.requests.batch(ticket, batch, deadline),
-            Request::Lease { handle, ttl } => self.requests.lease(ticket, handle, ttl, deadline),
-            Request::EndLease { handle } => self.requests.end_lease(ticket, handle, None, deadline),
+            Request::Write(command) => self.requests.write(asker, command, deadline),
+            Request::Batch(batch) => self.requests.batch(asker, batch, deadline),
+            Request::Lease { handle, ttl } => self.requests.lease(asker, handle, ttl, deadline),
+            Request::EndLease { handle } => self.requests.end_lease(asker, handle, None, deadline),
             Request::Lock(entry) => {
-                self.requests.lock(ticket, *entry, self.observer.uplink().map(Uplink::session_ttl), deadline)
+                self.requests.lock(asker, *entry, self.observer.uplink().map(Uplink::session_ttl), deadline)
             }
             Request::Unlock(handle, key, revision) => {
-                self.requests.end_lease(ticket, handle, Some((key, revision)), deadline);
+                self.requests.end_lease(asker, handle, Some((key, revision)), deadline);
             }
-            Request::Get { key, read } => self.read(ticket, Wanted::Key(key), read, deadline),
-            Request::LookUp(keys, read) => self.read(ticket, Wanted::Keys(keys), read, deadline),
-            Request::View => self.requests.answer(ticket, Answer::View(self.local_view())),
+            Request::Get { key, read } => self.read(asker, Wanted::Key(key), read, deadline),
+            Request::LookUp(keys, read) => self.read(asker, Wanted::Keys(keys), read, deadline),
+            Request::View => self.requests.answer(asker, Answer::View(self.local_view())),
             Request::ViewWith { read } | Request::ViewOf { read, .. } => {
-                self.read(ticket, Wanted::View, read, deadline);
+                self.read(asker, Wanted::View, read, deadline);
             }
             Request::Scan { scan, read } => {
                 // The pages that follow are in the view of the first one.
                 let read = if scan.view().is_some() { Read::Local } else { read };
-                self.read(ticket, Wanted::Page(scan), read, deadline);
+                self.read(asker, Wanted::Page(scan), read, deadline);
             }
-            Request::Backup { read } => self.read(ticket, Wanted::Backup, read, deadline),
-            Request::Restore { backup, above } => self.restore(ticket, *backup, above, deadline),
+            Request::Backup { read } => self.read(asker, Wanted::Backup, read, deadline),
+            Request::Restore { backup, above } => self.restore(asker, *backup, above, deadline),
             Request::Watch { range, after, .. } => {
                 let watch = PendingWatch { range, after, deadline };
-                self.state.watch(ticket, watch, self.settings.limits.max_reads, &mut self.requests);
+                self.state.watch(asker, watch, self.settings.limits.max_reads, &mut self.requests);
             }
-            Request::Journal(scope) => self.state.read_journal(ticket, scope, deadline, &mut self.requests),
+            Request::Journal(scope) => self.state.read_journal(asker, scope, deadline, &mut self.requests),
             Request::Status => {
                 let mut status = Box::new(self.status());
-                if let Asker::Program(_) = ticket {
+                if let Asker::Program(_) = asker {
                     crate::kv::count_locks(&self.state.kv, &mut status.activity);
                     status.activity.processes = self.processes_of_leases();
                 }
-                self.requests.answer(ticket, Answer::Status(status));
+                self.requests.answer(asker, Answer::Status(status));
             }
             Request::Snapshot => {
-                if !self.snapshots.ask(ticket, budget, &self.raft, &self.state.kv) {
-                    self.requests.refuse(ticket, &request, refusal(self));
+                if !self.snapshots.ask(asker, budget, &self.raft, &self.state.kv) {
+                    self.requests.refuse(asker, &request, refusal(self));
                 }
             }
             Request::TransferLeadership { to } => {
-                self.admin.ask(ticket, AdminAction::TransferLeadership(to), deadline, &mut self.requests);
+                self.admin.ask(asker, AdminAction::TransferLeadership(to), deadline, &mut self.requests);
             }
             Request::ChangeMembers { change } => {
-                self.admin.ask(ticket, AdminAction::ChangeMembers(change), deadline, &mut self.requests);
+                self.admin.ask(asker, AdminAction::ChangeMembers(change), deadline, &mut self.requests);
             }
-            Request::Recover => self.recover(ticket, deadline),
+            Request::Recover => self.recover(asker, deadline),
             Request::RenewLinks => {
                 self.transport.renew();
                 self.observer.renew_uplink(parts!(self));
-                self.requests.answer(ticket, Answer::LinksRenewed);
+                self.requests.answer(asker, Answer::LinksRenewed);
             }
             Request::Discovered { addresses, trouble } => {
                 self.transport.discovered(addresses, trouble);
-                self.requests.answer(ticket, Answer::Discovered);
+                self.requests.answer(asker, Answer::Discovered);
             }
             Request::OwnAddress(address) => {
                 if let Some(replicas) = self.transport.replicas_mut() {
@@ -111,11 +111,11 @@ impl Engine {
                     }
                     replicas.names.own_address = address;
                 }
-                self.requests.answer(ticket, Answer::Discovered);
+                self.requests.answer(asker, Answer::Discovered);
             }
-            Request::SpareLeases(handles) => self.autopilot.prepare_end(parts!(self), ticket, handles),
-            Request::Stop => self.end(ticket, Departure::End),
-            Request::Leave => self.end(ticket, Departure::Leave),
+            Request::SpareLeases(handles) => self.autopilot.prepare_end(parts!(self), asker, handles),
+            Request::Stop => self.on_stop_request(asker, Departure::End),
+            Request::Leave => self.on_stop_request(asker, Departure::Leave),
         }
     }
 
@@ -157,22 +157,22 @@ impl Engine {
         }
     }
 
-    fn read(&mut self, ticket: Asker, what: Wanted, read: Read, deadline: Instant) {
+    fn read(&mut self, asker: Asker, wanted: Wanted, read: Read, deadline: Instant) {
         match read {
             Read::Local => {
-                let answer = self.find(what);
-                self.requests.answer(ticket, answer);
+                let answer = self.read_now(wanted);
+                self.requests.answer(asker, answer);
             }
             Read::Linearizable | Read::Lease => {
-                self.requests.read(ticket, what, read == Read::Lease, deadline);
+                self.requests.read(asker, wanted, read == Read::Lease, deadline);
             }
         }
     }
 
     /// Returns the result of a read in the present state.
-    fn find(&self, what: Wanted) -> Answer {
+    fn read_now(&self, wanted: Wanted) -> Answer {
         let state = &self.state;
-        match what {
+        match wanted {
             Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).map(|found| found.to_versioned()))),
             Wanted::Keys(keys) => Answer::LookedUp(Ok(state.kv.look_up(&keys))),
             Wanted::View => Answer::Viewed(Ok(self.local_view())),
@@ -186,9 +186,9 @@ impl Engine {
 
     #[inline(never)]
     pub(in crate::engine) fn answer_reads(&mut self) {
-        for (ticket, what) in self.requests.take_granted(self.state.kv.applied()) {
-            let answer = self.find(what);
-            self.requests.answer(ticket, answer);
+        for (asker, wanted) in self.requests.take_granted(self.state.kv.applied()) {
+            let answer = self.read_now(wanted);
+            self.requests.answer(asker, answer);
         }
     }
 }

@@ -74,7 +74,7 @@ impl Engine {
         } else if leaderless_for < LEADERLESS_TIMEOUT {
             // Clients that wait for an answer may get it elsewhere. Idle ones stay through the election, because their handshakes
             // would cost the next leader its time.
-            let waiting = self.clients.few_that_wait(&self.transport);
+            let waiting = self.clients.waiting_clients_if_few(&self.transport);
             self.transport.serve_fewer_clients(&waiting, CloseReason::NotServing);
         } else {
             // This node may be cut off from the majority.

@@ -37,21 +37,22 @@ impl Engine {
     pub(in crate::engine) fn apply_committed(&mut self) -> Advance {
         let mut advance = Advance::None;
         self.report_resync();
-        let mut touched = 0;
+        let mut prefetched = 0;
         let limit = self.applying.limit(&self.raft, self.state.kv.applied());
         while self.applying.has_budget(&self.raft, &self.state.kv)
             && let Some((index, mut payload)) = self.raft.take_committed(limit)
         {
             // Alone, an entry would only be looked up twice.
-            if touched == 0 && index < self.raft.commit() {
-                touched = self.state.kv.touch(core::iter::once(&payload).chain(self.raft.next_committed()));
+            if prefetched == 0 && index < self.raft.commit() {
+                prefetched =
+                    self.state.kv.touch(core::iter::once(&payload).chain(self.raft.next_committed()));
             }
-            touched = touched.saturating_sub(1);
+            prefetched = prefetched.saturating_sub(1);
             // Entries of an earlier run were already reported as events. Entries before the admission of
             // this node are no changes for the program.
-            let is_reported = index <= self.raft.recalled();
-            let is_silent = is_reported || !self.serves_its_state();
-            self.reported.resync_pending |= is_reported || (is_silent && payload.is_write());
+            let is_replayed = index <= self.raft.recalled();
+            let is_silent = is_replayed || !self.serves_its_state();
+            self.reported.resync_pending |= is_replayed || (is_silent && payload.is_write());
             if let Payload::Write(write) = &mut payload
                 && !self.raft.is_leader()
                 && is(Mutant::FollowersKeepNoAnswers)
@@ -66,7 +67,7 @@ impl Engine {
             }
             match self.state.apply(index, payload, &self.raft) {
                 Applied::Nothing => {}
-                Applied::Members => self.members_applied(),
+                Applied::Members => self.on_members_applied(),
                 Applied::Session { .. } if self.observer.uplink().is_some() => {}
                 Applied::Session { owner, id } => {
                     if owner.node == self.own.id && owner.boot == self.own.boot {
@@ -100,7 +101,7 @@ impl Engine {
             self.raft.note_applied(self.state.kv.checkpoint());
             self.report_resync();
         }
-        self.note_cluster();
+        self.set_cluster_and_version();
         if self.state.quota.is_open()
             && self.serves_its_state()
             && let Some(raised) =
@@ -138,7 +139,7 @@ impl Engine {
     }
 
     #[inline(always)]
-    pub(in crate::engine) fn note_cluster(&mut self) {
+    pub(in crate::engine) fn set_cluster_and_version(&mut self) {
         if let Some(genesis) = self.raft.log().genesis()
             && self.raft.is_bootstrapped()
         {
@@ -149,7 +150,7 @@ impl Engine {
         self.transport.require_version(self.state.kv.level().protocol());
     }
 
-    pub(in crate::engine) fn members_applied(&mut self) {
+    pub(in crate::engine) fn on_members_applied(&mut self) {
         // For a former observer, neither term nor leader has changed.
         self.slow_leaders.note_leader(parts!(self));
         let Some(members) = self.state.kv.members() else { return };
@@ -157,8 +158,8 @@ impl Engine {
             self.transport.set_members(entry.index, members.clone());
         }
         self.snapshots.members_applied(&self.own.id, &self.raft, &self.state.kv);
-        let named = members.names(&self.own.id, self.own.incarnation);
-        if self.seat.admitted && !named {
+        let is_named = members.names(&self.own.id, self.own.incarnation);
+        if self.seat.admitted && !is_named {
             if members.has_replaced(&self.own.id, self.own.incarnation) {
                 self.raft.fail(Fault::Superseded);
             }
@@ -169,7 +170,7 @@ impl Engine {
                 self.requests.session_ended();
             }
         }
-        if named {
+        if is_named {
             let is_newly_admitted = self.seat.admit(self.state.kv.applied());
             if is_newly_admitted {
                 self.effects.push_back(Effect::Event(Event::Admitted));

@@ -62,7 +62,7 @@ impl Engine {
             }
             Delivery::ClientGone(conn) => {
                 self.feeds.forget(conn);
-                self.clients.left(conn, &mut self.state.watches);
+                self.clients.on_disconnect(conn, &mut self.state.watches);
             }
         }
     }

@@ -28,7 +28,7 @@ impl Engine {
 
     /// Returns what a damaged node starts its new cluster with, while it writes that.
     pub fn salvaged(&self) -> Option<&crate::io::Recovery> {
-        self.recovery.salvaging.as_ref()?.found()
+        self.recovery.recoverer.as_ref()?.found()
     }
 
     /// Returns role, term and log positions.

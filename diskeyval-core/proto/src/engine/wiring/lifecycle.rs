@@ -46,18 +46,18 @@ impl Engine {
 
     pub(in crate::engine) fn open_with(settings: Settings, mut prng: Prng) -> Engine {
         let incarnation = Incarnation::new(prng.next_u128(), settings.level());
-        let mut engine = Engine::with(&settings, incarnation, &mut prng);
+        let mut engine = Engine::with_empty_state(&settings, incarnation, &mut prng);
         if settings.storage == StorageKind::Disk {
             engine.transport.set_not_ready(CloseReason::Starting);
             let opening = Opening::new(origin(&settings, incarnation, &mut prng))
                 .may_stay_empty(settings.discovery.is_some());
             let opener = Opener::new(opening, NextIncarnation { settings, prng });
-            engine.enter(Phase::Opening(Box::new(opener)));
+            engine.enter_phase(Phase::Opening(Box::new(opener)));
         }
         engine
     }
 
-    fn with(settings: &Settings, incarnation: Incarnation, prng: &mut Prng) -> Engine {
+    fn with_empty_state(settings: &Settings, incarnation: Incarnation, prng: &mut Prng) -> Engine {
         let boot = prng.next_u128();
         Engine {
             own: Own::new(settings, incarnation, boot),
@@ -92,7 +92,7 @@ impl Engine {
     }
 
     /// Changes the phase, and returns the former one. No other function does.
-    pub(super) fn enter(&mut self, next: Phase) -> Phase {
+    pub(super) fn enter_phase(&mut self, next: Phase) -> Phase {
         debug_assert!(self.phase.leads_to(&next), "no node goes from {:?} to {next:?}", self.phase);
         if next.is_ending()
             && let Some(replicas) = self.transport.replicas_mut()
@@ -103,7 +103,7 @@ impl Engine {
     }
 
     /// Starts all timers except for those of the disk.
-    pub(in crate::engine) fn begin(&mut self) {
+    pub(in crate::engine) fn start_timers(&mut self) {
         self.has_begun = true;
         self.raft.begin(self.now);
         self.bootstrap.begin(self.now);
@@ -118,9 +118,9 @@ impl Engine {
         match self.raft.open(&mut opener.opening, base) {
             None => {}
             Some(Ok(recalled)) => self.finish_opening(recalled.incarnation, recalled.is_reset),
-            Some(Err(what)) => {
-                let fault = opener.opening.log_is_wrong(&what);
-                self.storage_is_unusable(fault);
+            Some(Err(why)) => {
+                let fault = opener.opening.log_is_wrong(&why);
+                self.on_opening_fault(fault);
             }
         }
     }
@@ -130,7 +130,7 @@ impl Engine {
         {
             self.disk.found = Some(self.raft.durable_records());
         }
-        let previous = self.enter(Phase::Serving);
+        let previous = self.enter_phase(Phase::Serving);
         if let Phase::Opening(opener) = previous
             && let Some(snapshot) = opener.snapshot
         {
@@ -142,17 +142,17 @@ impl Engine {
         self.seat.is_reset = is_reset;
         self.snapshots.recall(&self.raft, &self.state.kv);
         // The first hello must already contain the cluster id.
-        self.note_cluster();
+        self.set_cluster_and_version();
         self.transport.set_ready(incarnation);
         if let Some(replicas) = self.transport.replicas_mut() {
             replicas.set_stored(self.raft.addresses_in_log().cloned().collect(), self.now);
         }
-        self.members_applied();
-        self.begin();
+        self.on_members_applied();
+        self.start_timers();
     }
 
     /// The storage cannot be trusted: a damaged node waits for a reset permission, any other halts.
-    fn storage_is_unusable(&mut self, fault: StorageFault) {
+    fn on_opening_fault(&mut self, fault: StorageFault) {
         let Phase::Opening(opener) = &self.phase else { return };
         if let Some(stored) = opener.opening.incarnation() {
             self.own.incarnation = stored;
@@ -197,7 +197,7 @@ impl Engine {
         let ops = match &mut self.phase {
             Phase::Opening(opener) => opener.opening.take_ops(),
             Phase::Damaged(..) => {
-                let Some(recoverer) = &mut self.recovery.salvaging else { return };
+                let Some(recoverer) = &mut self.recovery.recoverer else { return };
                 recoverer.take_ops()
             }
             Phase::Serving
@@ -205,7 +205,7 @@ impl Engine {
             | Phase::Stopping { .. }
             | Phase::Stopped
             | Phase::Halted(_) => {
-                self.repair();
+                self.repair_corruption();
                 self.raft.store_mut().take_ops()
             }
         };
@@ -230,12 +230,12 @@ impl Engine {
                 self.report_reset();
                 self.continue_opening();
             }
-            Err(fault) => self.storage_is_unusable(fault),
+            Err(fault) => self.on_opening_fault(fault),
         }
     }
 
     /// Rewrites what is corrupted on the disk.
-    fn repair(&mut self) {
+    fn repair_corruption(&mut self) {
         if let Some(corruption) = self.raft.store_mut().take_corruption() {
             self.effects.push_back(Effect::Event(Event::Rotten(corruption)));
         }
@@ -243,8 +243,8 @@ impl Engine {
             // The rewritten log would start after another snapshot than the log in memory.
             return;
         }
-        let bytes = self.raft.log().bytes();
-        if self.raft.store_mut().needs_rewriting(bytes) {
+        let log_bytes = self.raft.log().bytes();
+        if self.raft.store_mut().needs_rewriting(log_bytes) {
             self.raft.rewrite_log();
         }
     }
@@ -253,12 +253,12 @@ impl Engine {
 // Stopping and halting.
 impl Engine {
     /// Stops the node. It hands its role over first if it leaves, or uses discovery.
-    pub(in crate::engine) fn end(&mut self, asker: Asker, departure: Departure) {
+    pub(in crate::engine) fn on_stop_request(&mut self, asker: Asker, departure: Departure) {
         match &mut self.phase {
             Phase::Serving => {
                 let handover = self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure);
                 if let Some(ending) = handover {
-                    self.enter(Phase::HandingOver(Box::new(ending)));
+                    self.enter_phase(Phase::HandingOver(Box::new(ending)));
                 } else {
                     self.begin_stop(alloc::vec![asker]);
                 }
@@ -267,14 +267,14 @@ impl Engine {
             Phase::Stopping { tickets, .. } => tickets.push(asker),
             Phase::Opening(_) => {
                 self.close_requests(&Refusal::Stopped, None);
-                self.close(Phase::Stopped);
+                self.shut_down(Phase::Stopped);
                 self.requests.answer(asker, Answer::Stopped);
             }
             // Only a recovery is left of its requests.
             Phase::Halted(_) | Phase::Damaged(..) => {
                 self.recovery.close(Error::Unknown(Doubt::Stopped), &mut self.requests);
                 self.observer.end_feed(parts!(self), &CloseReason::Stopping);
-                self.close(Phase::Stopped);
+                self.shut_down(Phase::Stopped);
                 self.requests.answer(asker, Answer::Stopped);
             }
             Phase::Stopped => self.requests.answer(asker, Answer::Stopped),
@@ -290,11 +290,11 @@ impl Engine {
         }
         if self.phase.takes_part() {
             let may_observe = !self.is_handing_over() && !self.recovery.is_under_way();
-            let node = parts!(self);
-            self.autopilot.check_founding(node, &self.observer);
-            self.autopilot.report_progress(node, self.disk.next_op);
-            self.observer.check_observing(node, may_observe);
-            self.autopilot.steer(node, &self.observer);
+            let parts = parts!(self);
+            self.autopilot.check_founding(parts, &self.observer);
+            self.autopilot.report_progress(parts, self.disk.next_op);
+            self.observer.check_observing(parts, may_observe);
+            self.autopilot.steer(parts, &self.observer);
         }
         self.autopilot.schedule_check(self.now + self.settings.heartbeat / 2, &self.phase);
     }
@@ -310,26 +310,26 @@ impl Engine {
         }
         self.state.clock.write_time(&self.settings, &mut self.raft, &self.state.kv);
         self.raft.hand_over();
-        self.enter(Phase::Stopping { tickets, give_up_at: self.now + timeout });
+        self.enter_phase(Phase::Stopping { tickets, give_up_at: self.now + timeout });
     }
 
     /// Stops the node once its leases have ended, its leadership is transferred and its log is durable, or the time for that is
     /// over.
     pub(in crate::engine) fn finish_stop(&mut self) {
         let Phase::Stopping { give_up_at, .. } = &self.phase else { return };
-        let patient = self.now < *give_up_at;
-        if patient && (self.raft.is_handing_over() || self.requests.are_leases_ending()) {
+        let may_wait = self.now < *give_up_at;
+        if may_wait && (self.raft.is_handing_over() || self.requests.are_leases_ending()) {
             return;
         }
         self.raft.store_mut().seal();
-        if patient && !self.raft.store().is_sealed() {
+        if may_wait && !self.raft.store().is_sealed() {
             return;
         }
         self.close_requests(&Refusal::Stopped, None);
-        self.close(Phase::Stopped);
+        self.shut_down(Phase::Stopped);
     }
 
-    pub(in crate::engine) fn check_fault(&mut self) {
+    pub(in crate::engine) fn halt_on_fault(&mut self) {
         if let Some(fault) = self.raft.store().fault() {
             self.halt(Fault::Storage(fault.clone()));
         } else if let Some(fault) = self.raft.fault() {
@@ -339,7 +339,7 @@ impl Engine {
 
     pub(super) fn halt(&mut self, fault: Fault) {
         self.close_requests(&Refusal::Halted(fault.clone()), Some(&fault));
-        self.close(Phase::Halted(fault.clone()));
+        self.shut_down(Phase::Halted(fault.clone()));
         self.effects.push_back(Effect::Halt { fault });
     }
 
@@ -355,9 +355,9 @@ impl Engine {
     }
 
     /// Enters a last phase: closes all connections, and answers the requests to stop.
-    fn close(&mut self, last: Phase) {
+    fn shut_down(&mut self, final_phase: Phase) {
         self.transport.stop();
-        let previous = self.enter(last);
+        let previous = self.enter_phase(final_phase);
         for asker in previous.into_tickets() {
             self.requests.answer(asker, Answer::Stopped);
         }

@@ -18,7 +18,7 @@ impl Engine {
     }
 
     #[cold]
-    pub(in crate::engine) fn note_memory(&mut self, usage: MemoryUsage) {
+    pub(in crate::engine) fn on_memory_report(&mut self, usage: MemoryUsage) {
         let limit = self.memory_bytes().unwrap_or(usage.resident_bytes.saturating_add(usage.available_bytes));
         let model = self.model_bytes();
         let state = &mut self.state;

@@ -23,10 +23,10 @@ use crate::types::{
 };
 
 /// The longest reason that a leader can give, in characters.
-const MAX_REASON: usize = 2000;
+const MAX_REASON_CHARS: usize = 2000;
 
 /// From this protocol version on, a leader fills in placeholders.
-const PLACEHOLDERS: u16 = 5;
+const PLACEHOLDERS_VERSION: u16 = 5;
 
 /// Why a leader has not appended a write.
 enum NotAppended {
@@ -59,7 +59,7 @@ impl fmt::Display for TooNew {
 }
 
 /// The longest time that a peer may request for a membership change.
-const MAX_PATIENCE: Duration = Duration::from_secs(24 * 3600);
+const MAX_CHANGE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 impl Engine {
     pub(in crate::engine) fn serve(&mut self, from: &NodeId, service: Service, payload: Bytes) {
@@ -124,7 +124,7 @@ impl Engine {
             Service::Refused { seq, attempt, why } => self.requests.refused(seq, attempt, why),
             Service::TooNew { seq, attempt, why } => {
                 // It names members, so it is short.
-                let why = why.chars().take(MAX_REASON).collect();
+                let why = why.chars().take(MAX_REASON_CHARS).collect();
                 self.requests.refused_with(seq, attempt, Some(Refusal::NotYet { why }));
             }
             Service::Read { question, by_lease } => {
@@ -147,9 +147,11 @@ impl Engine {
                 }
             }
             Service::Ending { leaves } => self.autopilot.peer_is_ending(parts!(self), from, leaves),
-            Service::Introduction(said) => self.autopilot.note_introduction(parts!(self), from, said),
+            Service::Introduction(introduction) => {
+                self.autopilot.note_introduction(parts!(self), from, introduction)
+            }
             Service::HostName(name) => self.autopilot.note_host_name(from, name),
-            Service::Placement(said) => self.autopilot.note_placement(from, said),
+            Service::Placement(placement) => self.autopilot.note_placement(from, placement),
             Service::Overdue => self.autopilot.peer_is_overdue(from),
             Service::Progress => {
                 if self.raft.leader() == Some(from) {
@@ -171,7 +173,7 @@ impl Engine {
             }
             Service::Replicated { up_to } if self.raft.leader() == Some(from) => self.shorten_log(up_to),
             Service::Replicated { .. } | Service::Lags { .. } => {}
-            Service::Room { is_full } => self.note_peer_room(from, is_full),
+            Service::Room { is_full } => self.set_peer_disk_full(from, is_full),
             Service::Limits { quota, log_bytes } => {
                 self.state.quota.receive(from, quota, log_bytes);
                 self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
@@ -217,7 +219,7 @@ impl Engine {
         {
             return Err(ReconfigureError::NobodyLeft);
         }
-        let within = Duration::from_millis(within).min(MAX_PATIENCE);
+        let within = Duration::from_millis(within).min(MAX_CHANGE_TIMEOUT);
         self.raft.change_members(requester, change, self.now + within)
     }
 
@@ -244,19 +246,19 @@ impl Engine {
         if !self.raft.takes_proposals() {
             return Err(WriteRejection::NotLeader.into());
         }
-        let foreign = match self.state.kv.sessions().owner(write.session) {
+        let is_foreign_session = match self.state.kv.sessions().owner(write.session) {
             Some(owner) => owner.node != *from,
             // The entry that opens this session may be in the log but not applied yet.
             None if !self.raft.is_established() => return Err(WriteRejection::NotLeader.into()),
             None => false,
         };
-        if foreign || check_size(&write.content, &self.settings.limits).is_err() {
+        if is_foreign_session || check_size(&write.content, &self.settings.limits).is_err() {
             return Err(WriteRejection::Invalid.into());
         }
         let mut placeholder = None;
         if let Content::Batch(operations) = &mut write.content {
             if let Some(found) = operations.placeholder()
-                && self.transport.highest_version() >= PLACEHOLDERS
+                && self.transport.highest_version() >= PLACEHOLDERS_VERSION
             {
                 placeholder = Some(found);
             }
@@ -264,10 +266,10 @@ impl Engine {
                 self.state.clock.stamp(&self.raft, &self.state.kv).ok_or(WriteRejection::NotLeader)?;
         }
         let limits = &self.settings.limits;
-        let payload = write.content.payload();
-        match check_room(&self.raft, limits, payload) {
+        let payload_bytes = write.content.payload();
+        match check_room(&self.raft, limits, payload_bytes) {
             // They are small, and each node sends one at a time. Without them, it would lose its leases.
-            Err(_) if write.content.renews_leases() => check_reserve(&self.raft, limits, payload)?,
+            Err(_) if write.content.renews_leases() => check_reserve(&self.raft, limits, payload_bytes)?,
             checked => checked?,
         }
         self.state.quota.check(&write.content, &self.raft, &self.state.kv).map_err(NotAppended::OverQuota)?;
@@ -320,7 +322,7 @@ impl Engine {
             }
             Some(leader) if self.transport.is_linked(leader) => {
                 // A clone of the id costs two atomic operations.
-                if !matches!(self.requests.route(), Some(Route::There(to, of)) if to == leader && *of == term)
+                if !matches!(self.requests.route(), Some(Route::There(to, route_term)) if to == leader && *route_term == term)
                 {
                     self.requests.set_route(Some(Route::There(leader.clone(), term)));
                 }
@@ -349,8 +351,8 @@ impl Engine {
         while let Some((write, attempt)) = self.requests.next_to_send() {
             match route {
                 Route::Here(_) => {
-                    let own = self.own.id.clone();
-                    match self.append_write(&own, write) {
+                    let own_id = self.own.id.clone();
+                    match self.append_write(&own_id, write) {
                         Ok(()) => self.requests.was_sent(),
                         Err(NotAppended::Rejected(why)) => self.requests.was_rejected(why),
                         Err(NotAppended::TooNew(why)) => self.requests.was_too_new(why.to_string()),
@@ -432,7 +434,7 @@ impl Engine {
     pub(in crate::engine) fn announce(&mut self) {
         let is_full = self.raft.store().is_full();
         if self.announced.room(is_full, &mut self.transport) {
-            self.disk_is_full(self.own.id.clone(), is_full);
+            self.report_disk_full(self.own.id.clone(), is_full);
         }
         let has_watches =
             self.reported.listening || self.state.is_watched() || self.transport.clients.has_observers();
@@ -440,7 +442,7 @@ impl Engine {
         self.rosters.report(self.now, &self.own, &mut self.transport);
         if self.peer_facts.is_due(self.now) {
             self.peer_facts.report_lags(&self.raft, &mut self.transport);
-            self.report_copies();
+            self.report_snapshot_transfers();
         }
         let applied = self.state.kv.applied();
         // What a node applies before the first entry of the present leader was written earlier.
@@ -458,7 +460,7 @@ impl Engine {
     /// As a leader, tells the members that a copy advances. To a member that ends, the message also prolongs its handover, so such a
     /// member gets it by the stricter rule of `fleet/handover/progress.rs`.
     #[cold]
-    fn report_copies(&mut self) {
+    fn report_snapshot_transfers(&mut self) {
         if self.slow_leaders.check_copies(parts!(self), self.feeds.chunks) {
             let peers = self.transport.peers().map(|peer| peer.id.clone());
             let staying: Vec<NodeId> =
@@ -480,11 +482,11 @@ impl Engine {
         }
     }
 
-    fn note_peer_room(&mut self, from: &NodeId, is_full: bool) {
+    fn set_peer_disk_full(&mut self, from: &NodeId, is_full: bool) {
         let is_news = self.raft.is_disk_full(from) != is_full;
         self.raft.note_room(from, is_full);
         if is_news {
-            self.disk_is_full(from.clone(), is_full);
+            self.report_disk_full(from.clone(), is_full);
         }
     }
 
@@ -512,8 +514,8 @@ impl Engine {
         if !self.raft.has_answers() {
             return false;
         }
-        let kept: Vec<(Requester, TransferError)> = self.raft.take_failed_transfers().collect();
-        for (requester, why) in kept {
+        let failed_transfers: Vec<(Requester, TransferError)> = self.raft.take_failed_transfers().collect();
+        for (requester, why) in failed_transfers {
             match requester {
                 Requester::Own(question) => {
                     self.admin_request_failed(question, AdminError::Transfer(why));
@@ -579,7 +581,7 @@ impl Engine {
         self.transport.introduce(peer, members);
     }
 
-    fn disk_is_full(&mut self, node: NodeId, is_full: bool) {
+    fn report_disk_full(&mut self, node: NodeId, is_full: bool) {
         self.requests.set_full_disks(self.raft.full_disks());
         self.effects.push_back(Effect::Event(Event::DiskFull { node, is_full }));
     }
@@ -589,7 +591,7 @@ impl Engine {
 fn out_of_memory((seq, attempt): (u64, u32), over: OverQuota, version: u16) -> Service {
     let OverQuota { used, quota, member } = over.clone();
     let exact = Service::OutOfMemory { seq, attempt, used, quota, member };
-    let in_words = Service::TooNew { seq, attempt, why: Refusal::from(over).to_string() };
-    let known = [exact, in_words].into_iter().find(|service| service.version() <= version);
+    let as_text = Service::TooNew { seq, attempt, why: Refusal::from(over).to_string() };
+    let known = [exact, as_text].into_iter().find(|service| service.version() <= version);
     known.unwrap_or(Service::Refused { seq, attempt, why: WriteRejection::LogFull })
 }

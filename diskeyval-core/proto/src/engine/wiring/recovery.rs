@@ -36,14 +36,14 @@ use crate::types::{
 pub(in crate::engine) struct Recovery {
     under_way: Option<UnderWay>,
     /// Turns the files of a damaged node into the storage of its new cluster.
-    pub(in crate::engine) salvaging: Option<Box<Recoverer>>,
+    pub(in crate::engine) recoverer: Option<Box<Recoverer>>,
     /// The last [`Input::Date`](crate::Input::Date).
     pub(in crate::engine) date: Option<Duration>,
 }
 
 #[derive(Clone, Debug, Hash)]
 struct UnderWay {
-    ticket: Option<Asker>,
+    asker: Option<Asker>,
     deadline: Instant,
     /// `None` while the files of a damaged node are still being read.
     report: Option<Report>,
@@ -54,8 +54,8 @@ impl Recovery {
         self.under_way.is_some()
     }
 
-    pub(in crate::engine) fn begin(&mut self, ticket: Asker, deadline: Instant, report: Option<Report>) {
-        self.under_way = Some(UnderWay { ticket: Some(ticket), deadline, report });
+    pub(in crate::engine) fn begin(&mut self, asker: Asker, deadline: Instant, report: Option<Report>) {
+        self.under_way = Some(UnderWay { asker: Some(asker), deadline, report });
     }
 
     /// Handles a completed disk operation of a damaged node. Returns `true` once its directory is that of
@@ -66,9 +66,9 @@ impl Recovery {
         result: Result<DiskDone, DiskError>,
     ) -> Result<bool, NoRecovery> {
         // This operation was started before the damage was found.
-        let Some(recoverer) = &mut self.salvaging else { return Ok(false) };
+        let Some(recoverer) = &mut self.recoverer else { return Ok(false) };
         if let Err(why) = recoverer.done(op, result) {
-            self.salvaging = None;
+            self.recoverer = None;
             return Err(why);
         }
         if let Some(under_way) = &mut self.under_way
@@ -79,7 +79,7 @@ impl Recovery {
         }
         let is_done = recoverer.set_aside().is_some();
         if is_done {
-            self.salvaging = None;
+            self.recoverer = None;
         }
         Ok(is_done)
     }
@@ -90,9 +90,9 @@ impl Recovery {
         let is_done = |under_way: &mut UnderWay| {
             under_way.report.as_ref().is_some_and(|report| report.revision <= applied.0)
         };
-        let Some(UnderWay { ticket, report, .. }) = self.under_way.take_if(is_done) else { return false };
-        if let (Some(ticket), Some(report)) = (ticket, report) {
-            requests.answer(ticket, Answer::Recovered(Ok(report)));
+        let Some(UnderWay { asker, report, .. }) = self.under_way.take_if(is_done) else { return false };
+        if let (Some(asker), Some(report)) = (asker, report) {
+            requests.answer(asker, Answer::Recovered(Ok(report)));
         }
         true
     }
@@ -100,14 +100,14 @@ impl Recovery {
     /// Ends the recovery with an error. Returns `false` if there was none.
     pub(in crate::engine) fn close(&mut self, why: impl Into<Error>, requests: &mut PendingRequests) -> bool {
         let Some(under_way) = self.under_way.take() else { return false };
-        if let Some(ticket) = under_way.ticket {
-            requests.answer(ticket, Answer::Recovered(Err(why.into())));
+        if let Some(asker) = under_way.asker {
+            requests.answer(asker, Answer::Recovered(Err(why.into())));
         }
         true
     }
 
     pub(in crate::engine) fn deadline(&self) -> Option<Deadline> {
-        let under_way = self.under_way.as_ref().filter(|under_way| under_way.ticket.is_some())?;
+        let under_way = self.under_way.as_ref().filter(|under_way| under_way.asker.is_some())?;
         Some(Deadline { at: under_way.deadline, why: Timer::Request })
     }
 
@@ -115,34 +115,34 @@ impl Recovery {
     pub(in crate::engine) fn expire(&mut self, now: Instant, requests: &mut PendingRequests) {
         if let Some(under_way) = &mut self.under_way
             && now >= under_way.deadline
-            && let Some(ticket) = under_way.ticket.take()
+            && let Some(asker) = under_way.asker.take()
         {
             let why = "what was recovered is still being written".into();
-            requests.answer(ticket, Answer::Recovered(Err(Error::Unknown(Doubt::Deadline { why }))));
+            requests.answer(asker, Answer::Recovered(Err(Error::Unknown(Doubt::Deadline { why }))));
         }
     }
 }
 
 impl Engine {
     /// Starts a recovery: from the files if they are damaged, and otherwise from the state and the log in memory.
-    pub(in crate::engine) fn recover(&mut self, ticket: Asker, deadline: Instant) {
+    pub(in crate::engine) fn recover(&mut self, asker: Asker, deadline: Instant) {
         if let Phase::Damaged(_, next_incarnation) = &mut self.phase {
-            if self.recovery.salvaging.is_some() {
-                let refusal = nothing("it is being done already");
-                return self.requests.refuse(ticket, &Request::Recover, refusal);
+            if self.recovery.recoverer.is_some() {
+                let refusal = nothing_to_recover("it is being done already");
+                return self.requests.refuse(asker, &Request::Recover, refusal);
             }
             let recoverer = Recoverer::numbered_from(self.disk.next_op, &mut next_incarnation.prng)
                 .at(self.recovery.date);
-            self.recovery.salvaging = Some(Box::new(recoverer));
-            self.recovery.begin(ticket, deadline, None);
+            self.recovery.recoverer = Some(Box::new(recoverer));
+            self.recovery.begin(asker, deadline, None);
             self.observer.abandon_feed(parts!(self));
             return self.transport.close_all(&CloseReason::Starting);
         }
-        let whole = check_healthy(self)
-            .and_then(|()| whole_state(&self.own, &self.raft, &self.state.kv, self.recovery.date));
-        let (snapshot, report) = match whole {
-            Ok(whole) => whole,
-            Err(refusal) => return self.requests.refuse(ticket, &Request::Recover, refusal),
+        let recovered = check_may_recover(self)
+            .and_then(|()| snapshot_of_whole_log(&self.own, &self.raft, &self.state.kv, self.recovery.date));
+        let (snapshot, report) = match recovered {
+            Ok(recovered) => recovered,
+            Err(refusal) => return self.requests.refuse(asker, &Request::Recover, refusal),
         };
         self.observer.abandon_feed(parts!(self));
         self.transport.close_all(&CloseReason::Starting);
@@ -150,46 +150,53 @@ impl Engine {
         // These requests were for the former cluster.
         let why = "this node was recovered alone, and the request was for its former cluster".into();
         self.admin.close(&Refusal::NoQuorum { why }, &mut self.requests);
-        self.recovery.begin(ticket, deadline, Some(report));
+        self.recovery.begin(asker, deadline, Some(report));
         self.install(snapshot);
     }
 
     /// Starts a new single-node cluster with the keys of a backup. Only a new node can do that.
-    pub(in crate::engine) fn restore(
-        &mut self,
-        ticket: Asker,
-        backup: Backup,
-        above: u64,
-        deadline: Instant,
-    ) {
+    pub(in crate::engine) fn restore(&mut self, asker: Asker, backup: Backup, above: u64, deadline: Instant) {
         let is_new = !self.phase.is_opening()
             && !self.raft.is_bootstrapped()
             && !self.recovery.is_under_way()
             && !self.snapshots.is_installing();
         let restored = if is_new {
-            restored(&self.own, &self.raft, self.settings.storage, backup, above, self.recovery.date)
+            snapshot_of_backup(
+                &self.own,
+                &self.raft,
+                self.settings.storage,
+                backup,
+                above,
+                self.recovery.date,
+            )
         } else {
-            Err(nothing("a backup is restored by a new node, and this one is starting, or has data"))
+            Err(nothing_to_recover(
+                "a backup is restored by a new node, and this one is starting, or has data",
+            ))
         };
         match restored {
             Ok((snapshot, report)) => {
                 self.observer.abandon_feed(parts!(self));
-                self.recovery.begin(ticket, deadline, Some(report));
+                self.recovery.begin(asker, deadline, Some(report));
                 self.install(snapshot);
             }
-            Err(refusal) => self.requests.answer(ticket, Answer::Recovered(Err(refusal.into()))),
+            Err(refusal) => self.requests.answer(asker, Answer::Recovered(Err(refusal.into()))),
         }
     }
 
     /// Handles a completed disk operation of a damaged node.
-    pub(in crate::engine) fn salvage_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
+    pub(in crate::engine) fn disk_done_while_damaged(
+        &mut self,
+        op: OpId,
+        result: Result<DiskDone, DiskError>,
+    ) {
         self.disk.times.done(op, self.now);
         match self.recovery.disk_done(op, result) {
             Ok(false) => {}
-            Ok(true) => self.restart_with(Opening::resumed),
+            Ok(true) => self.restart_damaged(Opening::resumed),
             Err(NoRecovery::Storage(fault @ StorageFault::Failed { .. })) => self.halt(Fault::Storage(fault)),
             Err(why) => {
-                self.recovery.close(why_nothing(why), &mut self.requests);
+                self.recovery.close(refusal_for_damaged_files(why), &mut self.requests);
                 self.transport.set_ready(self.own.incarnation);
             }
         }
@@ -216,8 +223,9 @@ impl Engine {
     /// Ends a recovery that has no room on the disk. The node is unchanged and links to the others again.
     /// It does not retry by itself: once there is room, the others may be back, and then recovering alone
     /// would be wrong.
-    pub(in crate::engine) fn recovery_has_no_room(&mut self) {
-        let was_under_way = self.recovery.close(nothing(&NoRecovery::Full.to_string()), &mut self.requests);
+    pub(in crate::engine) fn cancel_recovery_without_room(&mut self) {
+        let was_under_way =
+            self.recovery.close(nothing_to_recover(&NoRecovery::Full.to_string()), &mut self.requests);
         if was_under_way {
             self.snapshots.cancel_install();
             self.transport.set_ready(self.own.incarnation);
@@ -228,12 +236,12 @@ impl Engine {
 /// Returns a new cluster id. It is unique, because it depends on the random boot id and the end of the log.
 fn next_cluster(own: &Own, raft: &Raft) -> ClusterId {
     let last = u128::from(raft.log().last().index.0);
-    let words = [own.boot, own.incarnation.0, last].map(u128::to_le_bytes);
-    ClusterId(xxh3_128(words.as_flattened()))
+    let inputs = [own.boot, own.incarnation.0, last].map(u128::to_le_bytes);
+    ClusterId(xxh3_128(inputs.as_flattened()))
 }
 
 /// Returns the state after all log entries, as snapshot of a single-node cluster.
-fn whole_state(
+fn snapshot_of_whole_log(
     own: &Own,
     raft: &Raft,
     kv: &Machine,
@@ -241,7 +249,7 @@ fn whole_state(
 ) -> Result<(Snapshot, Report), Refusal> {
     let cluster = next_cluster(own, raft);
     let unreadable = |at: Index| Refusal::Halted(Fault::Unreadable { at });
-    let former = raft.log().genesis().cloned().ok_or(Refusal::Stopped)?;
+    let previous = raft.log().genesis().cloned().ok_or(Refusal::Stopped)?;
     let mut machine = kv.clone();
     for bytes in raft.log().entries(machine.applied().next()).cloned() {
         if is(Mutant::RecoveredLosesTail) {
@@ -254,13 +262,14 @@ fn whole_state(
     let kept = raft.log().last();
     let last = EntryId { term: raft.term(), ..kept };
     // The entry of the membership does not matter any more.
-    let held = Snapshot { last, genesis: former.clone(), configuration: last, machine };
+    let held = Snapshot { last, genesis: previous.clone(), configuration: last, machine };
     let next = held.alone(&own.id, own.incarnation, cluster, Succession::Recovery(date));
     // Only a faulty leader can have sent such an index.
-    let next = next.ok_or_else(|| nothing("its log has come to the last revision that there is"))?;
+    let next =
+        next.ok_or_else(|| nothing_to_recover("its log has come to the last revision that there is"))?;
     let report = Report {
         node: own.id.clone(),
-        former: former.cluster,
+        former: previous.cluster,
         cluster,
         committed: raft.commit(),
         kept: kept.index,
@@ -273,7 +282,7 @@ fn whole_state(
 }
 
 /// Returns the state of a backup, as snapshot of a single-node cluster.
-fn restored(
+fn snapshot_of_backup(
     own: &Own,
     raft: &Raft,
     storage: StorageKind,
@@ -283,7 +292,7 @@ fn restored(
 ) -> Result<(Snapshot, Report), Refusal> {
     let cluster = next_cluster(own, raft);
     let mut held = backup.into_snapshot();
-    let former = held.genesis.cluster;
+    let previous = held.genesis.cluster;
     let EntryId { index: kept, term: kept_term } = held.last;
     held.genesis.storage = storage;
     // The revisions of the new cluster start above this one.
@@ -293,10 +302,11 @@ fn restored(
     let next = held
         .alone(&own.id, own.incarnation, cluster, Succession::Restore(date))
         .filter(|next| next.last.index <= Index::MAX_KEPT);
-    let next = next.ok_or_else(|| nothing("there are no revisions left above those of the backup"))?;
+    let next =
+        next.ok_or_else(|| nothing_to_recover("there are no revisions left above those of the backup"))?;
     let report = Report {
         node: own.id.clone(),
-        former,
+        former: previous,
         cluster,
         committed: kept,
         kept,
@@ -309,45 +319,47 @@ fn restored(
 }
 
 /// Returns an error if a node without damaged files cannot recover alone, or does not have to.
-fn check_healthy(engine: &Engine) -> Result<(), Refusal> {
+fn check_may_recover(engine: &Engine) -> Result<(), Refusal> {
     let raft = &engine.raft;
     if engine.phase.is_opening() {
-        return Err(nothing("it still reads what it has kept"));
+        return Err(nothing_to_recover("it still reads what it has kept"));
     }
     if engine.recovery.is_under_way() {
-        return Err(nothing("it is being done already"));
+        return Err(nothing_to_recover("it is being done already"));
     }
     if !raft.is_bootstrapped() {
-        return Err(nothing("this node holds nothing of any cluster"));
+        return Err(nothing_to_recover("this node holds nothing of any cluster"));
     }
     if raft.configuration().is_majority(0, |id| *id == engine.own.id) {
-        return Err(nothing("this node is the only voter already"));
+        return Err(nothing_to_recover("this node is the only voter already"));
     }
     if let Some(leader) = engine.leader() {
-        return Err(nothing(&alloc::format!("{leader} leads, so there is a quorum")));
+        return Err(nothing_to_recover(&alloc::format!("{leader} leads, so there is a quorum")));
     }
     if engine.snapshots.is_installing() {
-        return Err(nothing("a state that a leader has sent is not kept yet; try again"));
+        return Err(nothing_to_recover("a state that a leader has sent is not kept yet; try again"));
     }
     if let Some(member) = engine.observer.uplink().and_then(Uplink::node) {
-        return Err(nothing(&alloc::format!("{member} serves this replica, so it has just had a leader")));
+        return Err(nothing_to_recover(&alloc::format!(
+            "{member} serves this replica, so it has just had a leader"
+        )));
     }
     Ok(())
 }
 
 /// Returns the refusal for damaged files from which nothing can be recovered.
-fn why_nothing(why: NoRecovery) -> Refusal {
+fn refusal_for_damaged_files(why: NoRecovery) -> Refusal {
     match why {
         full_or_unverified @ (NoRecovery::Full | NoRecovery::Storage(_)) => {
-            nothing(&full_or_unverified.to_string())
+            nothing_to_recover(&full_or_unverified.to_string())
         }
         NoRecovery::Nothing { why, left_out } => {
             let damages = left_out.iter().map(|damage| alloc::format!("; {damage}"));
-            nothing(&damages.fold(why, |why, damage| why + &damage))
+            nothing_to_recover(&damages.fold(why, |why, damage| why + &damage))
         }
     }
 }
 
-fn nothing(why: &str) -> Refusal {
+fn nothing_to_recover(why: &str) -> Refusal {
     Refusal::NothingToRecover { why: why.to_string() }
 }

@@ -25,15 +25,15 @@ impl Engine {
         &mut self,
         damage: Damage,
         cluster: Option<ClusterId>,
-        next: Box<NextIncarnation>,
+        next_incarnation: Box<NextIncarnation>,
     ) {
         let fault = Fault::Storage(StorageFault::Damaged(damage.clone()));
         self.close_requests(&Refusal::Damaged(damage.clone()), Some(&fault));
         self.effects.push_back(Effect::Event(Event::Damaged(damage.clone())));
         self.transport.set_ready_as_damaged(self.own.incarnation, cluster);
-        self.enter(Phase::Damaged(damage, next));
+        self.enter_phase(Phase::Damaged(damage, next_incarnation));
         if is(Mutant::BeginsAnewUnasked) {
-            self.restart_with(Opening::reset);
+            self.restart_damaged(Opening::reset);
         }
     }
 
@@ -41,8 +41,8 @@ impl Engine {
     /// incarnation.
     pub(in crate::engine) fn reset_if_permitted(&mut self) {
         let is_permitted = take_reset_permission(&mut self.transport);
-        if is_permitted && self.recovery.salvaging.is_none() {
-            self.restart_with(Opening::reset);
+        if is_permitted && self.recovery.recoverer.is_none() {
+            self.restart_damaged(Opening::reset);
         }
     }
 
@@ -50,7 +50,7 @@ impl Engine {
     #[cold]
     pub(in crate::engine) fn reset_outsider(&mut self) {
         if self.phase.is_damaged() {
-            return self.restart_with(Opening::reset);
+            return self.restart_damaged(Opening::reset);
         }
         let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
         parts!(self).decide(
@@ -64,17 +64,17 @@ impl Engine {
     }
 
     /// Restarts a damaged node. Its requests have ended.
-    pub(super) fn restart_with(&mut self, open: fn(Origin, u64) -> Opening) {
+    pub(super) fn restart_damaged(&mut self, open: fn(Origin, u64) -> Opening) {
         let Phase::Damaged(_, next_incarnation) = &mut self.phase else { return };
         let next_incarnation = next_incarnation.clone();
         // Answers that are already decided still have to be sent.
         while let Some((asker, answer)) = self.requests.next_answer() {
-            self.pass_on(asker, answer);
+            self.route_answer(asker, answer);
         }
         self.observer.end_feed(parts!(self), &CloseReason::Starting);
-        let counted = self.requests.metrics;
+        let metrics = self.requests.metrics;
         self.requests = PendingRequests::new(&next_incarnation.settings);
-        self.requests.metrics = counted;
+        self.requests.metrics = metrics;
         self.requests.wake(self.now);
         self.restart(next_incarnation, open);
     }
@@ -105,11 +105,11 @@ impl Engine {
         self.transport.restart(self.own.boot, CloseReason::Starting);
         if settings.storage == StorageKind::Memory {
             self.transport.set_ready(incarnation);
-            return self.begin();
+            return self.start_timers();
         }
         let mut opening = open(origin, self.disk.next_op);
         opening.wake(self.now);
-        self.enter(Phase::Opening(Box::new(Opener::new(opening, next_incarnation))));
+        self.enter_phase(Phase::Opening(Box::new(Opener::new(opening, next_incarnation))));
     }
 
     /// Reports a completed reset.

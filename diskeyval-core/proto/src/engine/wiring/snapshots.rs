@@ -12,15 +12,15 @@ impl Engine {
     /// protocol.
     #[cold]
     pub(in crate::engine) fn handle_snapshot_messages(&mut self) -> Result<(), CloseReason> {
-        for word in self.raft.take_snapshot_messages() {
+        for message in self.raft.take_snapshot_messages() {
             let is_replaced = self.snapshots.receive_message(
-                word,
+                message,
                 &mut self.raft,
                 &mut self.state.kv,
                 &mut self.requests,
             )?;
             if is_replaced {
-                self.state_replaced();
+                self.on_state_replaced();
             }
         }
         Ok(())
@@ -35,7 +35,7 @@ impl Engine {
             let is_replaced =
                 self.snapshots.install_fed(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests);
             if is_replaced {
-                self.state_replaced();
+                self.on_state_replaced();
             }
         }
     }
@@ -45,7 +45,7 @@ impl Engine {
         let is_replaced =
             self.snapshots.install(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests);
         if is_replaced {
-            self.state_replaced();
+            self.on_state_replaced();
         }
     }
 
@@ -55,24 +55,24 @@ impl Engine {
             self.raft.store_mut().set_volume(volume, self.state.kv.snapshot_bytes());
         }
         if self.snapshots.had_no_room(&self.raft) {
-            self.recovery_has_no_room();
+            self.cancel_recovery_without_room();
         }
         let is_replaced = self.snapshots.write(&mut self.raft, &mut self.state.kv, &mut self.requests);
         if is_replaced {
-            self.state_replaced();
+            self.on_state_replaced();
         }
         self.snapshots.finish(&mut self.raft, &self.state.kv, &mut self.requests);
     }
 
     /// Handles the replacement of the state by a snapshot, which includes the results of pending writes.
-    pub(in crate::engine) fn state_replaced(&mut self) {
-        self.note_cluster();
+    pub(in crate::engine) fn on_state_replaced(&mut self) {
+        self.set_cluster_and_version();
         self.state.clock.follow(&self.raft, &self.state.kv);
         if self.observer.uplink().is_none() {
             self.answer_writes_in_snapshot();
         }
         // If the session has ended but the node is a member again, it requests a new one.
-        self.members_applied();
+        self.on_members_applied();
         self.reported.resync_pending = true;
         self.report_resync();
     }

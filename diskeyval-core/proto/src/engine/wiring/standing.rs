@@ -54,8 +54,8 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
     };
     let mut observers =
         reported.as_ref().map_or_else(|| engine.rosters.observers(), |status| status.observers.clone());
-    observers.retain(|one| {
-        !members.iter().any(|member| member.node_id == one.node_id && member.part != Part::Stranger)
+    observers.retain(|observer| {
+        !members.iter().any(|member| member.node_id == observer.node_id && member.part != Part::Stranger)
     });
     let slow = slow_disks(engine);
     let (leader, term) = engine.leader_and_term();
@@ -125,23 +125,23 @@ fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, Strin
 fn as_observed(
     engine: &Engine,
     mut members: Vec<MemberStatus>,
-    member: Option<&NodeId>,
+    linked_member: Option<&NodeId>,
     reported: &[MemberStatus],
 ) -> Vec<MemberStatus> {
-    members.retain(|one| one.part != Part::Stranger || one.node_id == engine.own.id);
-    for one in members.iter_mut().filter(|one| one.node_id != engine.own.id) {
-        one.linked = member == Some(&one.node_id);
-        one.trouble = None;
-        let Some(known) = reported.iter().find(|known| known.node_id == one.node_id).cloned() else {
+    members.retain(|member| member.part != Part::Stranger || member.node_id == engine.own.id);
+    for member in members.iter_mut().filter(|member| member.node_id != engine.own.id) {
+        member.linked = linked_member == Some(&member.node_id);
+        member.trouble = None;
+        let Some(known) = reported.iter().find(|known| known.node_id == member.node_id).cloned() else {
             continue;
         };
-        one.version = known.version;
-        one.zone = known.zone.or(one.zone.take());
-        one.host_name = known.host_name.or(one.host_name.take());
-        one.secrets = known.secrets;
+        member.version = known.version;
+        member.zone = known.zone.or(member.zone.take());
+        member.host_name = known.host_name.or(member.host_name.take());
+        member.secrets = known.secrets;
         // Without a link, the last report is out of date.
-        one.lag = if member.is_some() { known.lag } else { None };
-        one.disk_full = member.is_some() && known.disk_full;
+        member.lag = if linked_member.is_some() { known.lag } else { None };
+        member.disk_full = linked_member.is_some() && known.disk_full;
     }
     members
 }
@@ -162,18 +162,18 @@ fn slow_disks(engine: &Engine) -> SlowDisks {
     {
         return SlowDisks::default();
     }
-    let leads = engine.raft.is_leader().then(|| engine.raft.term());
-    engine.disk.times.too_slow(engine.now, engine.settings.election_timeout, leads)
+    let leader_term = engine.raft.is_leader().then(|| engine.raft.term());
+    engine.disk.times.too_slow(engine.now, engine.settings.election_timeout, leader_term)
 }
 
 fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberStatus> {
     let last = engine.raft.log().last();
     let configuration = engine.raft.configuration();
-    let place = |id: &NodeId| match configuration {
+    let seat_of = |id: &NodeId| match configuration {
         Configuration::Seats(_, members) => members.member(id),
         Configuration::ByName(_) => None,
     };
-    let seat = |id: &NodeId| place(id).and_then(|seat| seat.bound);
+    let admitted_incarnation = |id: &NodeId| seat_of(id).and_then(|seat| seat.bound);
     let own_part = match configuration {
         // Only its contacts and the node itself are listed here, not members.
         Configuration::ByName(_) if engine.settings.joins => Part::Stranger,
@@ -189,10 +189,10 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
     let own = MemberStatus {
         node_id: engine.own.id.clone(),
         part: own_part,
-        address: place(&engine.own.id)
+        address: seat_of(&engine.own.id)
             .and_then(|seat| seat.address.as_ref())
             .map_or_else(|| engine.own.description.address.clone(), ToString::to_string),
-        seat: seat(&engine.own.id),
+        seat: admitted_incarnation(&engine.own.id),
         linked: true,
         // A later leader may have accepted the node with its present log.
         trouble: (engine.transport.has_lost_entries && !engine.raft.has_living_leader())
@@ -211,7 +211,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
     };
     let peers = engine.transport.peers().map(|peer| {
         let progress = engine.raft.progress(peer.id);
-        let seat = seat(peer.id);
+        let seat = admitted_incarnation(peer.id);
         let is_other_incarnation = match (seat, engine.raft.linked_incarnation(peer.id)) {
             (Some(bound), Some(linked)) => bound != linked,
             (_, _) => false,
@@ -228,7 +228,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
         MemberStatus {
             node_id: peer.id.clone(),
             part: part(configuration, peer.id),
-            address: place(peer.id)
+            address: seat_of(peer.id)
                 .and_then(|seat| seat.address.as_ref())
                 .or(peer.address)
                 .map_or_else(String::new, ToString::to_string),
@@ -355,9 +355,9 @@ pub(in crate::engine) fn refusal(engine: &Engine) -> Refusal {
         | Standing::Halted(_) => {
             let (troubles, members) = troubles(engine);
             let able = members - troubles.len();
-            let mut why = in_the_way(engine.raft.leader(), able, members, &troubles);
+            let mut why = describe_missing_quorum(engine.raft.leader(), able, members, &troubles);
             if !engine.raft.full_disks().is_empty() {
-                why = alloc::format!("{why}; {}", full_disks_in_words(&engine.raft.full_disks()));
+                why = alloc::format!("{why}; {}", describe_full_disks(&engine.raft.full_disks()));
             }
             Refusal::NoQuorum { why }
         }
@@ -456,7 +456,12 @@ const NOT_ADMITTED: &str = "no leader has admitted this node yet: that takes a l
     process with its id";
 
 /// Returns why there is no answer from a majority, with the problems of the members.
-fn in_the_way(leader: Option<&NodeId>, able: usize, members: usize, troubles: &[String]) -> String {
+fn describe_missing_quorum(
+    leader: Option<&NodeId>,
+    able: usize,
+    members: usize,
+    troubles: &[String],
+) -> String {
     let leader = match leader {
         Some(leader) => alloc::format!("the leader {leader} has not answered in time"),
         None => "no leader is known".into(),
@@ -472,7 +477,7 @@ fn in_the_way(leader: Option<&NodeId>, able: usize, members: usize, troubles: &[
 }
 
 /// Returns the nodes with full disks as text; empty if there are none.
-fn full_disks_in_words(full: &[NodeId]) -> String {
+fn describe_full_disks(full: &[NodeId]) -> String {
     match full {
         [] => String::new(),
         [one] => alloc::format!("the disk of {one} is full"),
