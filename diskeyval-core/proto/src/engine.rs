@@ -86,34 +86,56 @@ use wiring::standing::{self, refusal};
 /// ```
 #[derive(Clone, Debug, Hash)]
 pub struct Engine {
+    /// The identity of this node.
     own: Own,
     settings: EngineSettings,
+    /// The time of the latest turn. It never goes back.
     now: Instant,
+    /// `false` until the first turn, which is due at once.
     has_begun: bool,
     raft: Raft,
+    /// The connections to peers, clients and observers.
     transport: Transport,
+    /// The replicated keys, with their expiry, watches and quota.
     state: State,
+    /// Decides how many committed entries a turn applies.
     applying: Applying,
+    /// The reads and writes that wait for the cluster, and the answers that are ready.
     requests: PendingRequests,
+    /// Decides when fixed members may create a cluster.
     bootstrap: Bootstrap,
+    /// Manages the members under discovery, and the handover of this node.
     autopilot: Autopilot,
+    /// Follows a member while this replica is no member itself.
     observer: observer::Observer,
-    /// The latest decisions of both, for the status.
+    /// The latest decisions of the autopilot and the observer, for the status.
     decisions: VecDeque<String>,
+    /// What this member sends to its observers.
     feeds: observer::Feeds,
     snapshots: Snapshots,
+    /// The pending leadership transfers and membership changes.
     admin: AdminRequests,
+    /// The pending requests of remote clients.
     clients: Clients,
+    /// The single-node recovery or restore in progress.
     recovery: Recovery,
+    /// Whether this node is admitted as a member.
     seat: OwnSeat,
+    /// What was last reported to the program.
     reported: Reported,
+    /// What was last announced to the peers.
     announced: Announced,
+    /// The versions and lags of the members.
     peer_facts: peer_facts::PeerFacts,
+    /// The observers and secrets that the members report.
     rosters: rosters::Rosters,
+    /// Measures round trips, to replace a slow leader.
     slow_leaders: slow_leaders::SlowLeaders,
+    /// When recent revisions were applied, for the status.
     revision_ages: crate::types::RevisionAges,
     disk: Disk,
     phase: Phase,
+    /// What the driver has to do after this turn.
     effects: VecDeque<Effect>,
 }
 
@@ -227,6 +249,7 @@ impl Engine {
         self.leader_and_term().0
     }
 
+    /// Returns the leader and the term. An observer has them from its member.
     #[inline]
     fn leader_and_term(&self) -> (Option<&NodeId>, Term) {
         self.observer.observed_leader(self.facts()).unwrap_or((self.raft.leader(), self.raft.term()))
@@ -284,9 +307,10 @@ impl Engine {
         self.state.kv.results_of_clients()
     }
 
+    /// Passes an input to the part that handles it.
     fn take_input(&mut self, input: Input) {
         if self.is_over() {
-            // It has no connections, no disk and no changes.
+            // A stopped node has no connections, no disk and no changes. It only answers requests.
             if let Input::Ask { ticket, request, budget } = input {
                 self.ask(ticket.into(), request, budget);
             }
@@ -320,6 +344,7 @@ impl Engine {
         }
     }
 
+    /// Handles all messages and link events that the transport has ready.
     #[inline]
     fn deliver_all(&mut self) {
         while let Some(delivery) = self.transport.next_delivery() {
@@ -327,6 +352,7 @@ impl Engine {
         }
     }
 
+    /// Borrows the parts that the autopilot and the observer read.
     #[inline(always)]
     fn facts(&self) -> parts::Facts<'_> {
         let Engine { now, phase, own, settings, seat, snapshots, raft, transport, requests, state, .. } =
@@ -344,6 +370,7 @@ impl Engine {
         self.state.watches.steps
     }
 
+    /// Returns the adaptive election timeout.
     pub(crate) fn patience(&self) -> Duration {
         self.raft.patience()
     }
@@ -380,6 +407,7 @@ impl Engine {
         }
     }
 
+    /// Ends a turn: runs the steps of the present phase, and then turns answers and messages into effects.
     fn finish(&mut self) {
         if self.observer.must_reset(self.facts()) {
             self.reset_outsider();
@@ -430,6 +458,7 @@ impl Engine {
     fn finish_while_running(&mut self) {
         self.check_bootstrap();
         self.finish_recovery_before_election();
+        // Timers.
         if self.slow_leaders.deadline().is_some_and(|at| at <= self.now) {
             self.slow_leaders.run_round(parts!(self));
         }
@@ -441,6 +470,8 @@ impl Engine {
             self.check_autopilot();
         }
         self.state.clock.tick(self.now, &self.settings, &mut self.raft, &self.state.kv);
+
+        // Requests, consensus and state, until none of them has anything left to do.
         let last = loop {
             match self.pass() {
                 Pass::Partial => {}
@@ -451,7 +482,8 @@ impl Engine {
             last == Pass::Idle || !self.another_pass_does_work(),
             "another pass finds something to do"
         );
-        // Before the log releases entries.
+
+        // Observers get their entries before `write_snapshots` releases them from the log.
         if self.transport.clients.has_observers() {
             let frozen = &mut self.snapshots.frozen;
             let limits = &self.settings.limits;
@@ -462,6 +494,8 @@ impl Engine {
         self.announce();
         // The recovered state may have become durable in this turn.
         self.finish_recovery();
+
+        // Answers and events.
         if self.requests.has_granted_reads() {
             self.answer_reads();
         }
@@ -473,6 +507,7 @@ impl Engine {
             self.slow_leaders.note_leader(parts!(self));
         }
         self.report_not_admitted();
+
         self.finish_stop();
         self.halt_on_fault();
         self.take_disk_ops();
@@ -507,7 +542,7 @@ impl Engine {
         if is_complete { Pass::Complete } else { Pass::Partial }
     }
 
-    /// Runs another pass. Returns `true` if it did anything.
+    /// Runs another pass, for an assertion. Returns `true` if it did anything.
     fn another_pass_does_work(&mut self) -> bool {
         let queued = self.transport.queued();
         let before = (self.raft.position(), self.raft.commit(), self.state.kv.applied(), self.effects.len());
@@ -516,6 +551,7 @@ impl Engine {
         before != after || queued != self.transport.queued()
     }
 
+    /// Answers the requests whose deadline has passed.
     #[inline]
     fn expire(&mut self) {
         if self.requests.has_expired() || self.admin.has_expired(self.now) {

@@ -36,39 +36,45 @@ use sessions::without_lease;
 /// The longest time that a request may take.
 const MAX_REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The most requests of one client at once, and besides them the most watches. Others, and the program of this node, need some of its limits.
+/// The limits of one client for pending requests (index 0) and for watches (index 1), each with its name for messages. Other clients
+/// and the program need their share of the node's limits.
 const MAX_PENDING: [(usize, &str); 2] = [(4096, "requests"), (16_384, "watches")];
 
-/// A session can always keep so many bytes of results.
+/// The bytes of results that a session can always keep.
 const GUARANTEED_RESULT_BYTES: usize = 64 << 10;
 
-/// So many handshakes at once cost a node little.
+/// The largest number of clients that a node without a leader disconnects at once. Their handshakes cost another node little.
 const MAX_CLIENTS_SENT_AWAY: usize = 64;
 
-/// So many forced releases wait for the log, which looks once a second.
+/// How many forced releases of locks are kept for the event log, which reads them once a second.
 const MAX_FORCED_RELEASES: usize = 64;
 
 /// The requests of clients that are not answered yet.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Clients {
+    /// The pending requests, by the number in their [`Asker::Client`].
     asked: BTreeMap<u64, (ConnId, Asked)>,
-    /// How many there are of each client.
+    /// How many requests each client has pending.
     counts: BTreeMap<ConnId, Counts>,
+    /// The number of the latest request.
     last_number: u64,
-    /// The memory of the keys in all questions for several keys.
+    /// The bytes that the keys of all pending reads of several keys take.
     key_bytes: usize,
     scans: KeptScans,
     /// When this node last knew a leader.
     leader_known_at: Instant,
+    /// How long the requests of clients took, for the status.
     pub(super) latencies: Latencies,
-    /// The requests of remote clients, and those of observers.
+    /// Statistics by name: of remote clients (index 0), and of observers (index 1).
     callers: [Callers; 2],
+    /// The locks that clients have released by force, newest first: the revision, the name of the client, and the key.
     pub(super) forced_releases: VecDeque<(u64, String, String)>,
 }
 
+/// The numbers of pending requests of one client.
 #[derive(Clone, Copy, Debug, Default, Hash)]
 struct Counts {
-    /// As [`MAX_PENDING`].
+    /// Requests other than watches (index 0), and watches (index 1).
     all: [usize; 2],
     /// Requests for pages, by [`ScanStage`].
     pages: [usize; 2],
@@ -78,6 +84,7 @@ struct Counts {
 #[derive(Debug)]
 pub(super) struct Server<'e> {
     pub(super) now: Instant,
+    /// The node does not have all its keys yet.
     pub(super) is_loading: bool,
     pub(super) limits: &'e Limits,
     pub(super) kv: &'e Machine,
@@ -91,21 +98,22 @@ pub(super) type Forwarded = (Asker, Request, Duration);
 /// What a client waits for.
 #[derive(Clone, Copy, Debug, Hash)]
 enum Asked {
-    /// A new session, or the renewal of this one.
+    /// A new session, or the renewal of the given session.
     Session(Option<LeaseId>),
-    Write {
-        seq: u64,
-        attempt: u32,
-        begun: Begun,
-    },
+    /// The result of a write. `seq` and `attempt` are the client's numbers for it.
+    Write { seq: u64, attempt: u32, begun: Begun },
+    /// The answer to a read, a watch or a request for the status.
     Answer {
+        /// The client's number for the request.
         question: u64,
         /// `None` unless it is a page of a scan.
         page: Option<ScanStage>,
         begun: Option<Begun>,
         is_watch: bool,
+        /// The share of this request in `Clients::key_bytes`.
         key_bytes: usize,
     },
+    /// The end of a session, which gets no answer.
     Nothing,
 }
 
@@ -124,7 +132,8 @@ impl Clients {
         self.callers[0].list("client").chain(self.callers[1].list("observer")).collect()
     }
 
-    /// Returns the clients that wait for more than a watch, and had better ask another node. A crowd stays, and leaves by itself later.
+    /// Returns the clients that wait for more than a watch, and had better ask another node. Returns none if there are more than
+    /// [`MAX_CLIENTS_SENT_AWAY`]: they leave by themselves later.
     #[cold]
     pub(super) fn waiting_clients_if_few(&self, transport: &Transport) -> Vec<ConnId> {
         let waits =
@@ -134,6 +143,7 @@ impl Clients {
         if waiting.len() > MAX_CLIENTS_SENT_AWAY { Vec::new() } else { waiting }
     }
 
+    /// Changes the statistics of a client.
     fn tally(&mut self, conn: ConnId, server: &Server<'_>, change: impl FnOnce(&mut Tally)) {
         if let Some((name, _)) = server.transport.clients.client(conn) {
             self.callers[usize::from(server.transport.clients.is_observer(conn))].update(name, change);
@@ -160,6 +170,7 @@ impl Clients {
         }
     }
 
+    /// Records a pending request, and returns the asker to which its answer goes.
     fn add_pending(&mut self, conn: ConnId, asked: Asked) -> Asker {
         self.last_number += 1;
         self.key_bytes += asked.key_bytes();
@@ -172,7 +183,7 @@ impl Clients {
         Asker::Client(self.last_number)
     }
 
-    /// Returns a request that has an answer now.
+    /// Removes a request that has its answer now, and returns it.
     fn remove_pending(&mut self, number: u64) -> Option<(ConnId, Asked)> {
         let (conn, asked) = self.asked.remove(&number)?;
         self.key_bytes -= asked.key_bytes();
@@ -221,7 +232,7 @@ impl Clients {
         Ok(())
     }
 
-    /// Returns for how long this node has known no leader.
+    /// Records whether this node knows a leader now, and returns for how long it has known none.
     pub(super) fn leaderless_for(&mut self, knows_leader: bool, now: Instant) -> Duration {
         if knows_leader {
             self.leader_known_at = now;
@@ -230,7 +241,7 @@ impl Clients {
         now.since(self.leader_known_at)
     }
 
-    /// Drops the scans that clients have not continued in time, and those that keep more than `max_pinned_bytes` bytes alive.
+    /// Drops the scans that clients have not continued in time, and the scans that keep more than `max_pinned_bytes` bytes alive.
     pub(super) fn expire(&mut self, now: Instant, kv: &Machine, max_pinned_bytes: impl FnOnce() -> usize) {
         if !self.scans.is_empty() {
             self.scans.expire(now);
@@ -238,9 +249,9 @@ impl Clients {
         }
     }
 
-    /// A client has left. Nobody waits for the answers to its requests.
+    /// Forgets a client that has disconnected. Nobody waits for the answers to its requests.
     pub(super) fn on_disconnect(&mut self, conn: ConnId, watches: &mut Watches) {
-        // Keys take their memory until the read has ended.
+        // A read of several keys stays, since its keys take their memory until it has ended.
         let abandoned =
             self.asked.extract_if(.., |_, (other, asked)| *other == conn && asked.key_bytes() == 0);
         for (number, _) in abandoned {
@@ -305,7 +316,7 @@ impl Clients {
                     Err(failure) => server.answer(conn, question, Err(failure)),
                 }
             }
-            // A node says these.
+            // These are no requests of a client with an established connection.
             ClientMessage::Hello { .. }
             | ClientMessage::Welcome { .. }
             | ClientMessage::Session(_)
@@ -324,7 +335,7 @@ impl Clients {
         None
     }
 
-    /// Returns the request that answers a question.
+    /// Checks a client's question against its permissions and limits, and returns the request that answers it.
     fn request_for_question(
         &mut self,
         conn: ConnId,
@@ -444,6 +455,7 @@ impl Clients {
         }
     }
 
+    /// Converts the answer to a question into the reply for the client.
     fn reply(
         &mut self,
         conn: ConnId,

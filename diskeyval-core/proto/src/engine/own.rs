@@ -12,9 +12,12 @@ pub(super) use phase::{Ending, Phase};
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Own {
     pub(super) id: NodeId,
+    /// The random id of this node's data. It survives a restart only with a directory.
     pub(super) incarnation: Incarnation,
+    /// The random id of this process run.
     pub(super) boot: u128,
     pub(super) version: ProgramVersion,
+    /// What the status shows about this node, such as its address and zone.
     pub(super) description: Description,
 }
 
@@ -61,6 +64,7 @@ impl EngineSettings {
 /// What this node knows about its own membership.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct OwnSeat {
+    /// The applied membership names this incarnation.
     pub(super) admitted: bool,
     /// Its storage was created to replace damaged storage. The node may have belonged to a cluster before,
     /// so it must not bootstrap one.
@@ -75,7 +79,7 @@ impl OwnSeat {
         self.admitted && self.removed_by.is_none_or(|by| by <= applied)
     }
 
-    /// The members at this index include this node. Returns `true` if that is news.
+    /// Records that the membership at `applied` includes this node. Returns `true` if the node was not a member before.
     pub(super) fn admit(&mut self, applied: Index) -> bool {
         // A node that was away may have missed both its removal and the entry that added it again.
         let is_added_again = self.removed_by.is_some_and(|by| by <= applied);

@@ -15,10 +15,10 @@ use crate::transport::Transport;
 use crate::types::{Configuration, Instant, Membership};
 pub(super) use belonging::{Belonging, InLog};
 
-/// The status has so many of the latest decisions.
+/// How many of the latest decisions the status shows.
 const MAX_DECISIONS: usize = 8;
 
-/// A node, to read.
+/// Shared references to the parts of a node. `Engine` describes the fields.
 #[derive(Clone, Copy)]
 pub(super) struct Facts<'e> {
     pub(super) now: Instant,
@@ -42,7 +42,7 @@ impl<'e> Facts<'e> {
         }
     }
 
-    /// Returns what the stored log has of this node, whatever others have reported.
+    /// Returns how the stored log lists this node, whatever other nodes have reported.
     pub(super) fn in_log(self) -> InLog {
         let id = &self.own.id;
         if self.members().is_some_and(|members| members.names(id, self.own.incarnation)) {
@@ -54,12 +54,13 @@ impl<'e> Facts<'e> {
         }
     }
 
+    /// Returns what the cluster expects of this node.
     pub(super) fn belonging(self) -> Belonging {
         Belonging::of(self.seat, self.state.kv.applied(), self.in_log(), self.raft.may_still_be_needed())
     }
 }
 
-/// A node, to act on.
+/// References to the parts of a node, mutable for the parts that the borrower may change.
 pub(super) struct Parts<'e> {
     pub(super) now: Instant,
     pub(super) phase: &'e mut Phase,

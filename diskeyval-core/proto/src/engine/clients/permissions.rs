@@ -11,12 +11,13 @@ use crate::requests::check_part;
 use crate::types::{Action, ConnId, KeyRange, Level, Op, Operations};
 
 impl Server<'_> {
-    /// Returns the name of a client. An observer has none here: it may do what a member may.
+    /// Returns the name by which the permissions of a client are found. An observer has none: it may do what a member may.
     fn restricted_name(&self, conn: ConnId) -> Option<&str> {
         let (name, _) = self.transport.clients.client(conn)?;
         if self.transport.clients.is_observer(conn) { None } else { Some(name) }
     }
 
+    /// Returns an error if a client may not read this range, or if a bound of the range is too long.
     pub(super) fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), String> {
         // A watch and a scan of several pages keep their range. The longest one that is useful ends right after the longest key.
         let max_bound_bytes = self.limits.max_key + 1;
@@ -44,6 +45,7 @@ impl Server<'_> {
         Ok(prefixes)
     }
 
+    /// Returns an error if a client may not make one of these operations.
     pub(super) fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
         if operations.level > Level::Two {

@@ -1,9 +1,9 @@
 //! The next pages of clients' scans: each is the state that the scan reads, and the rest of its range.
 //!
 //! A client that reads a range to its end asks for the next page at once. Many pages are never asked for, since a program often
-//! needs only the first keys of a range, but no client says so. These rules decide what is kept, for each client by itself:
+//! needs only the first keys of a range, but no client says so. These rules decide what is kept, for each client separately:
 //!
-//! 1. A page is kept for [`MAX_AGE`], or for [`MIN_AGE`] if there are [`MANY_PAGES`].
+//! 1. A page is kept for [`MAX_AGE`], or for [`MIN_AGE`] if the client has [`MANY_PAGES`].
 //! 2. There are never more than [`MAX_PAGES`]. The oldest of the scans that were not continued makes room.
 //! 3. A scan that was continued is not dropped for a new one, which has to wait. Otherwise, scans that are read at the same time
 //!    could drop each other for ever.
@@ -19,41 +19,51 @@ use crate::kv::{Machine, Scan, Usage};
 use crate::mutants::mutate;
 use crate::types::{ConnId, Instant};
 
+/// How long a page is kept at most.
 const MAX_AGE: Duration = Duration::from_secs(30);
 
-/// A client that reads on, and has a node that serves it, asks within this time.
+/// From this age on, any page can be dropped to make room. A client that continues its scan, and has a node that serves it, asks sooner.
 const MIN_AGE: Duration = Duration::from_secs(2);
 
+/// From this number of pages of one client on, each new page drops old ones.
 const MANY_PAGES: usize = 64;
+/// The largest number of pages of one client.
 const MAX_PAGES: usize = 1024;
 
 /// The next pages that clients can ask for.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct KeptScans {
-    /// By their numbers, so the oldest is the first.
+    /// All pages by their numbers, so the oldest is the first.
     pages: BTreeMap<u64, KeptPage>,
-    /// The pages of each client, in the order in which they make room.
+    /// The pages of each client, in the order in which they are dropped.
     of_clients: BTreeMap<ConnId, BTreeSet<(ScanStage, u64)>>,
+    /// The number of the newest page.
     last_number: u64,
-    /// The states that pages read, by their revision, and the sum of their sizes.
+    /// The states that pages read, by their revision.
     states: BTreeMap<u64, PinnedState>,
+    /// The sum of the sizes of `states`.
     state_bytes: usize,
 }
 
+/// A state that pages keep in memory.
 #[derive(Clone, Debug, Hash)]
 struct PinnedState {
     usage: Usage,
+    /// The numbers of the pages that read it.
     pages: BTreeSet<u64>,
 }
 
+/// The next page of a scan.
 #[derive(Clone, Debug, Hash)]
 struct KeptPage {
     conn: ConnId,
     stage: ScanStage,
+    /// When the page was kept.
     since: Instant,
     scan: Scan,
 }
 
+/// How far a client has read a scan. Pages of the first stage are dropped first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum ScanStage {
     /// The client has the first page.
@@ -71,7 +81,7 @@ impl KeptScans {
         self.pages.is_empty()
     }
 
-    /// Takes out a page that was kept for a client. `None`: it is not here. The page that follows takes its place in the same turn.
+    /// Removes and returns a page that was kept for this client, if it is still there. The following page replaces it in the same turn.
     pub(super) fn take(&mut self, conn: ConnId, number: u64) -> Option<Scan> {
         if self.pages.get(&number)?.conn != conn {
             return None;
@@ -143,7 +153,7 @@ impl KeptScans {
         }
     }
 
-    /// Returns how many pages a client has, and the one that makes room next.
+    /// Returns how many pages a client has, and the stage and number of the page that is dropped next.
     fn next_to_drop(&self, conn: ConnId) -> Option<(usize, ScanStage, u64)> {
         let client_pages = self.of_clients.get(&conn)?;
         client_pages.first().map(|(stage, number)| (client_pages.len(), *stage, *number))

@@ -14,7 +14,7 @@ use crate::types::{
 /// The longest time to live of a session.
 const MAX_SESSION_TTL: Duration = Duration::from_secs(60);
 
-/// The time to grant or renew a session.
+/// The timeout of a write that grants, renews or ends a session. It is also the shortest time to live.
 const SESSION_WRITE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Clients {
@@ -47,7 +47,7 @@ impl Clients {
         server.write(asker, ClientWrite { client, number: None }, Op::lease(action));
     }
 
-    /// Ends the sessions of former processes. This node can do that: a client uses no leases but its own.
+    /// Ends the sessions of previous processes. This node can do that: a client uses no leases but its own.
     fn end_previous_sessions(&mut self, conn: ConnId, server: &mut Server<'_>) {
         let previous = server.previous_sessions(conn).into_iter().take(MAX_OPERATIONS);
         let revoke: Vec<Op> = previous.map(|session| Op::lease(LeaseAction::Revoke(session))).collect();
@@ -59,7 +59,7 @@ impl Clients {
 }
 
 impl Server<'_> {
-    /// Returns the sessions of former processes that are the same instance as this client, and leases of theirs without keys.
+    /// Returns the sessions, and other leases without keys, of previous processes that are the same instance as this client.
     fn previous_sessions(&self, conn: ConnId) -> Vec<LeaseId> {
         let key = self.transport.clients.client(conn).filter(|(name, key)| key.is_instance_of(name));
         let Some((_, key)) = key else { return Vec::new() };
@@ -68,8 +68,8 @@ impl Server<'_> {
         previous
     }
 
-    /// Returns a session that was granted. The client must not use it before those of former processes have ended. One that was
-    /// granted later belongs to the next process, which ends this one.
+    /// Returns a session that was granted, unless an older session of the same instance still exists: the client must not write before
+    /// that has ended. A session that was granted later belongs to the next process, which ends the present one.
     pub(super) fn granted(&self, conn: ConnId, session: LeaseId) -> Result<Option<LeaseId>, Failure> {
         if self.previous_sessions(conn).into_iter().any(|previous| previous < session) {
             return Err(Failure::Unable("the session of the former process has not ended yet".into()));
@@ -91,8 +91,8 @@ impl Server<'_> {
     }
 }
 
-/// Replaces all operations that take the session of a client for a lease by one that finds no lease. A client that has come from
-/// another cluster can have a lease with that number.
+/// Replaces each operation that uses the client's session as a lease by an operation that finds no lease. A client that has come from
+/// another cluster can have a lease with the number of its session.
 pub(super) fn without_lease(operations: Operations, session: LeaseId) -> Operations {
     let is_wrong = |op: &Op| op.named_lease() == Some(session);
     if !operations.iter().any(|op| is_wrong(&op)) {

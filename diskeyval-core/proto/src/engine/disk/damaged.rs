@@ -9,7 +9,7 @@
 //!    leader admits it; see `raft/reset_permission.rs` and `raft/seats.rs`.
 //!
 //! If its cluster has lost its quorum for good, the node can recover alone from the part of its files that
-//! can be verified (`recovery.rs`). `offline/recover.rs` turns the directory into that of a new cluster;
+//! can be verified (`wiring/recovery.rs`). `offline/recover.rs` turns the directory into that of a new cluster;
 //! after a crash halfway, the next start finds either the same damage or the complete new directory.
 //! Meanwhile the node has no links, so no leader can permit a reset. Then it opens the directory as at a
 //! start.

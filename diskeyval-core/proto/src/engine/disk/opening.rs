@@ -13,9 +13,13 @@ use crate::types::{Incarnation, Limits, OpId, Settings, StorageFault};
 /// Storage that is being opened, with the state from its snapshot.
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Opener {
+    /// Reads and verifies the files.
     pub(in crate::engine) opening: Opening,
+    /// What a reset needs, in case the files turn out to be damaged.
     pub(in crate::engine) next_incarnation: Box<NextIncarnation>,
+    /// Decodes the snapshot while its chunks are read.
     decoder: Option<Decoder>,
+    /// The snapshot, once it is decoded. `None` also if the directory has none.
     pub(in crate::engine) snapshot: Option<Snapshot>,
 }
 
@@ -27,6 +31,7 @@ impl Opener {
         Opener { opening, next_incarnation: next_incarnation.into(), decoder: None, snapshot: None }
     }
 
+    /// Takes the result of a disk operation, and decodes the chunks of the snapshot that it has read.
     pub(in crate::engine) fn done(
         &mut self,
         op: OpId,

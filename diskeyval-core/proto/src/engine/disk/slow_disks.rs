@@ -1,9 +1,9 @@
 //! Notices disks that are too slow for the election timeout. This is for the status: no decision of a node depends on it.
 //!
 //! An election has to end within the timeout, and takes two fsyncs, one after the other: the candidate stores its term, then a voter
-//! stores its vote. A leader steps down if one fsync outlasts its patience.
+//! stores its vote. A leader steps down if one fsync outlasts its adaptive election timeout.
 //!
-//! A node measures its own fsyncs. No message has those of its peers, but the time until a vote or an acknowledgement arrives
+//! A node measures its own fsyncs. No message reports the fsyncs of its peers, but the time until a vote or an acknowledgement arrives
 //! includes one.
 
 #[cfg(test)]
@@ -17,8 +17,9 @@ use crate::io::DiskOp;
 use crate::raft::{DurableMessage, LeaderMessage, Outgoing};
 use crate::types::{EntryId, Index, Instant, NodeId, OpId, SlowDisks, Term};
 
-/// A measurement counts for so many election timeouts, and at least so long. An idle node takes no new one.
+/// How many election timeouts a measurement stays valid. An idle node takes no new measurement.
 const VALIDITY_IN_TIMEOUTS: u32 = 10;
+/// The shortest time that a measurement stays valid.
 const MIN_VALIDITY: Duration = Duration::from_secs(5);
 
 /// How many unanswered vote requests to one peer are remembered.
@@ -37,10 +38,11 @@ pub(in crate::engine) struct DiskTimes {
 
 #[derive(Clone, Debug, Default)]
 struct Peer {
-    /// The vote requests without an answer.
+    /// The term and the time of each vote request without an answer.
     vote_requests: VecDeque<(Term, Instant)>,
-    /// One append without an acknowledgement: its term and its last index.
+    /// One append without an acknowledgement: its term and last index, and when it was sent.
     appended: Option<(EntryId, Instant)>,
+    /// How long the last vote or acknowledgement took.
     answer: Measurement,
 }
 
@@ -55,7 +57,7 @@ impl Measurement {
         Measurement { took: ended.since(began), ended }
     }
 
-    /// Returns how long it took, or zero if that is too long ago.
+    /// Returns the measured time, or zero if the measurement is no longer valid.
     fn recent(self, now: Instant, timeout: Duration) -> Duration {
         let is_recent = now.since(self.ended) < MIN_VALIDITY.max(timeout * VALIDITY_IN_TIMEOUTS);
         if is_recent { self.took } else { Duration::ZERO }
@@ -63,14 +65,16 @@ impl Measurement {
 }
 
 impl DiskTimes {
+    /// Records when the fsyncs among these operations were requested.
     pub(in crate::engine) fn requested(&mut self, ops: &[(OpId, DiskOp)], now: Instant) {
         let syncs = ops.iter().filter(|(_, op)| matches!(op, DiskOp::Sync { .. }));
         self.syncs.extend(syncs.map(|(op, _)| (*op, now)));
     }
 
+    /// Measures an fsync that has completed.
     pub(in crate::engine) fn done(&mut self, op: OpId, now: Instant) {
         while let Some((sync, requested)) = self.syncs.pop_front_if(|(sync, _)| sync.0 <= op.0) {
-            // The wait for the fsync before does not count. Nor does an fsync whose result comes together with that one.
+            // The wait for the previous fsync does not count. Nor does an fsync whose result arrives together with the previous result.
             let began = requested.max(self.last_fsyncs[0].ended);
             if sync == op && (began < now || requested == now) {
                 self.last_fsyncs = [Measurement::new(began, now), self.last_fsyncs[0]];
@@ -93,6 +97,7 @@ impl DiskTimes {
         self.peers.iter_mut().find_map(|(id, peer)| (id == wanted).then_some(peer))
     }
 
+    /// Records when a vote request or an append was sent.
     pub(in crate::engine) fn sent(&mut self, to: &NodeId, message: &Outgoing, now: Instant) {
         if matches!(message, Outgoing::DurableMessage(DurableMessage::Appended { .. })) {
             // Most messages of a follower: the peer need not be looked up.
@@ -116,6 +121,7 @@ impl DiskTimes {
         }
     }
 
+    /// Measures the time until a vote or an acknowledgement.
     #[inline(always)]
     pub(in crate::engine) fn received(&mut self, from: &NodeId, message: &DurableMessage, now: Instant) {
         let Some(peer) = self.peer(from) else { return };

@@ -12,16 +12,21 @@ use crate::types::{Asker, Damage, Fault, Instant};
 pub(in crate::engine) enum Phase {
     /// The node reads its directory, and accepts no connections. A node without a directory skips this phase.
     Opening(Box<Opener>),
+    /// The normal phase, also while the node waits for a cluster or for its admission.
     Serving,
     /// The node refuses its program and its clients, and waits until the cluster can do without it. It still votes, leads, answers
     /// local reads and serves observers.
     HandingOver(Box<Ending>),
-    /// Leadership is being transferred and the log is being sealed. Then the node stops and answers these requests.
+    /// Leadership is being transferred and the log is being sealed. Then the node stops.
     Stopping {
+        /// The requests to stop, which are answered then.
         tickets: Vec<Asker>,
+        /// When the node stops without waiting any longer.
         give_up_at: Instant,
     },
+    /// The node has stopped on request.
     Stopped,
+    /// The node has stopped after a fault that endangers its guarantees.
     Halted(Fault),
     /// The node has damaged files and does not take part in the cluster until it may reset its storage.
     Damaged(Damage, Box<NextIncarnation>),
@@ -33,11 +38,12 @@ pub(in crate::engine) struct Ending {
     pub(in crate::engine) handover: Handover,
     /// The requests to stop.
     pub(in crate::engine) tickets: Vec<Asker>,
+    /// Until when the handover waits for the leases of the program to end.
     pub(in crate::engine) leases_end_by: Instant,
 }
 
 impl Phase {
-    /// Returns `true` if another phase may follow this one.
+    /// Returns `true` if `next` may follow this phase.
     pub(in crate::engine) fn leads_to(&self, next: &Phase) -> bool {
         use Phase::{Damaged, Halted, HandingOver, Opening, Serving, Stopped, Stopping};
         match self {

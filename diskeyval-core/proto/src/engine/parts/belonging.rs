@@ -4,7 +4,7 @@
 use crate::engine::own::OwnSeat;
 use crate::types::Index;
 
-/// Each value is a closer tie than the one before.
+/// How closely a node is tied to its cluster. Each value is a closer tie than the one before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::engine) enum Belonging {
     /// Nobody can need this node.
@@ -19,11 +19,14 @@ pub(in crate::engine) enum Belonging {
     Member,
 }
 
-/// What the latest members in the stored log have of a node.
+/// How the latest membership in the stored log lists a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::engine) enum InLog {
+    /// Not at all.
     Nothing,
+    /// By its id, but not with this incarnation.
     Id,
+    /// By its id and this incarnation.
     Incarnation,
 }
 

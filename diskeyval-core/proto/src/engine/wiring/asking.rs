@@ -17,10 +17,11 @@ use crate::requests::{AdminAction, PendingWatch, Wanted, check_part};
 use crate::snapshot::freeze;
 use crate::types::{Asker, ClientAccess, Error, Instant, Refusal};
 
+/// Why an observer refuses leadership transfers and membership changes.
 const FOR_MEMBERS: &str = "this replica is an observer, and only members can do this: `status` names them";
 
 impl Engine {
-    /// Lets a client in, for the simulator. A real node has its rules from the start.
+    /// Gives a client access, for the simulator. A real node has its rules from the start.
     pub(crate) fn allow_client(&mut self, access: ClientAccess) {
         self.transport.clients.allow(access);
     }
@@ -41,6 +42,7 @@ impl Engine {
             .collect()
     }
 
+    /// Passes a request to the part that carries it out, or refuses it. `budget` is the time until it expires.
     pub(in crate::engine) fn ask(&mut self, asker: Asker, request: Request, budget: Duration) {
         if let Err(why) = self.check_request(&request, matches!(asker, Asker::Client(_))) {
             return self.requests.refuse(asker, &request, why);
@@ -157,6 +159,7 @@ impl Engine {
         }
     }
 
+    /// Answers a local read at once. Any other read waits for a read index.
     fn read(&mut self, asker: Asker, wanted: Wanted, read: Read, deadline: Instant) {
         match read {
             Read::Local => {
@@ -184,6 +187,7 @@ impl Engine {
         }
     }
 
+    /// Answers the reads whose read index is applied.
     #[inline(never)]
     pub(in crate::engine) fn answer_reads(&mut self) {
         for (asker, wanted) in self.requests.take_granted(self.state.kv.applied()) {

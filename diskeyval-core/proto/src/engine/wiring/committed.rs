@@ -1,4 +1,4 @@
-//! Applies committed entries, and reports their changes to the program.
+//! Applies committed entries, and passes their results on: to pending requests, to the program, and to the parts that follow the members.
 
 use crate::engine::Engine;
 use crate::engine::parts::parts;
@@ -10,6 +10,7 @@ use crate::types::{Fault, Payload, Update};
 /// What was applied in a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::engine) enum Advance {
+    /// No entry.
     None,
     /// Only writes to the store.
     Writes,
@@ -18,7 +19,8 @@ pub(in crate::engine) enum Advance {
 }
 
 impl Engine {
-    /// Loads the memory that a leader needs for a write that it has just sent. A driver calls this while it waits for the followers.
+    /// Prefetches the memory that a leader needs to apply a write that it has just sent. A driver calls this while it waits for the
+    /// followers.
     #[inline]
     pub(crate) fn prepare_apply(&self) {
         let last = self.raft.log().last().index;
@@ -33,16 +35,17 @@ impl Engine {
         }
     }
 
-    /// Applies the committed entries.
+    /// Applies as many committed entries as this turn may (`state/applying.rs`).
     pub(in crate::engine) fn apply_committed(&mut self) -> Advance {
         let mut advance = Advance::None;
         self.report_resync();
+        // How many of the next entries have their memory prefetched.
         let mut prefetched = 0;
         let limit = self.applying.limit(&self.raft, self.state.kv.applied());
         while self.applying.has_budget(&self.raft, &self.state.kv)
             && let Some((index, mut payload)) = self.raft.take_committed(limit)
         {
-            // Alone, an entry would only be looked up twice.
+            // Prefetching a single entry would only look it up twice.
             if prefetched == 0 && index < self.raft.commit() {
                 prefetched =
                     self.state.kv.touch(core::iter::once(&payload).chain(self.raft.next_committed()));
@@ -113,6 +116,7 @@ impl Engine {
         advance
     }
 
+    /// Passes the change of a key on to watches, and to the program unless `is_silent`.
     fn report_update(&mut self, update: Update, is_silent: bool) {
         if self.reported.listening && !is_silent {
             self.report_change(&update);
@@ -138,6 +142,7 @@ impl Engine {
         }
     }
 
+    /// Passes the id of a bootstrapped cluster to transport and store, and sets the protocol version that the state requires of peers.
     #[inline(always)]
     pub(in crate::engine) fn set_cluster_and_version(&mut self) {
         if let Some(genesis) = self.raft.log().genesis()
@@ -150,8 +155,9 @@ impl Engine {
         self.transport.require_version(self.state.kv.level().protocol());
     }
 
+    /// Passes the applied membership on to the other parts, and records whether it admits this node.
     pub(in crate::engine) fn on_members_applied(&mut self) {
-        // For a former observer, neither term nor leader has changed.
+        // An observer that becomes a member sees no change of term or leader, so it has to begin judging the leader here.
         self.slow_leaders.note_leader(parts!(self));
         let Some(members) = self.state.kv.members() else { return };
         if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {

@@ -8,7 +8,8 @@ use crate::transport::Delivery;
 use crate::types::{Fault, Incarnation, NodeId};
 
 impl Engine {
-    // Most inputs deliver nothing, and need not set up its large frame.
+    /// Handles one event of the transport.
+    // Not inlined: most inputs deliver nothing, and need not set up the large stack frame of this function.
     #[inline(never)]
     pub(in crate::engine) fn deliver(&mut self, delivery: Delivery) {
         match delivery {

@@ -117,7 +117,7 @@ impl Engine {
         })
     }
 
-    /// Returns what this node has told its linked followers, if it leads and has not stopped.
+    /// Returns what this node has reported to its linked followers about the commit index, if it leads and has not stopped.
     pub fn told(&self) -> impl Iterator<Item = Told<'_>> {
         let told = self.raft.told().filter(|_| !self.is_over());
         told.map(|(peer, commit, known)| Told { peer, commit, known })

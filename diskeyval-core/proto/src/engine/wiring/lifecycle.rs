@@ -1,4 +1,20 @@
-//! How a node starts, stops and halts.
+//! How a node starts, stops and halts, and how it exchanges disk operations with its driver.
+//!
+//! The process of a node goes through these [phases](Phase):
+//!
+//! ```text
+//! Opening ──> Serving ──> HandingOver ──> Stopping ──> Stopped
+//!  │   ^         └───────────────────────────^
+//!  v   │
+//! Damaged
+//! ```
+//!
+//! - `Opening` reads and verifies the directory. A memory-only node begins in `Serving`.
+//! - `HandingOver` waits until the cluster can do without this node. Only a node that leaves, or uses discovery, goes through it.
+//! - `Stopping` ends the leases of the program, transfers leadership, and makes the log durable.
+//! - `Damaged` waits for a reset (`reset.rs`) or a recovery (`recovery.rs`), and then opens the directory again.
+//!
+//! A fault that endangers the guarantees of the node leads from any phase to `Halted`. [`Phase::leads_to`] lists all transitions.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -44,11 +60,14 @@ impl Engine {
         Engine::open_with(settings, Prng::new(seed))
     }
 
+    /// Opens a node that draws its random numbers from `prng`.
     pub(in crate::engine) fn open_with(settings: Settings, mut prng: Prng) -> Engine {
+        // The incarnation is the random id of a node's data. If the directory has one already, that replaces this new one.
         let incarnation = Incarnation::new(prng.next_u128(), settings.level());
         let mut engine = Engine::with_empty_state(&settings, incarnation, &mut prng);
         if settings.storage == StorageKind::Disk {
             engine.transport.set_not_ready(CloseReason::Starting);
+            // Under discovery, the node may never become a member, so its files stay small until it has a log.
             let opening = Opening::new(origin(&settings, incarnation, &mut prng))
                 .may_stay_empty(settings.discovery.is_some());
             let opener = Opener::new(opening, NextIncarnation { settings, prng });
@@ -57,7 +76,9 @@ impl Engine {
         engine
     }
 
+    /// Creates all parts of a node, with an empty log and no keys, in the phase `Serving`.
     fn with_empty_state(settings: &Settings, incarnation: Incarnation, prng: &mut Prng) -> Engine {
+        // The boot id distinguishes this process run from other runs with the same incarnation.
         let boot = prng.next_u128();
         Engine {
             own: Own::new(settings, incarnation, boot),
@@ -91,9 +112,10 @@ impl Engine {
         }
     }
 
-    /// Changes the phase, and returns the former one. No other function does.
+    /// Changes the phase, and returns the previous one. No other function changes it.
     pub(super) fn enter_phase(&mut self, next: Phase) -> Phase {
         debug_assert!(self.phase.leads_to(&next), "no node goes from {:?} to {next:?}", self.phase);
+        // With discovery, the replica marks itself as ending, so that no leader admits it.
         if next.is_ending()
             && let Some(replicas) = self.transport.replicas_mut()
         {
@@ -102,7 +124,7 @@ impl Engine {
         core::mem::replace(&mut self.phase, next)
     }
 
-    /// Starts all timers except for those of the disk.
+    /// Starts the timers of consensus and bootstrap, once the node has its log.
     pub(in crate::engine) fn start_timers(&mut self) {
         self.has_begun = true;
         self.raft.begin(self.now);
@@ -111,13 +133,15 @@ impl Engine {
         self.disk.found.get_or_insert_with(|| self.raft.durable_records());
     }
 
-    /// Completes the start once everything that was read is durable for this process run.
+    /// Passes the stored log to Raft, once everything that was read is durable for this process run.
     fn continue_opening(&mut self) {
         let Phase::Opening(opener) = &mut self.phase else { return };
-        let base = opener.base();
-        match self.raft.open(&mut opener.opening, base) {
+        let log_base = opener.base();
+        match self.raft.open(&mut opener.opening, log_base) {
+            // More disk operations have to complete first.
             None => {}
             Some(Ok(recalled)) => self.finish_opening(recalled.incarnation, recalled.is_reset),
+            // The files hold a log that no run can have written.
             Some(Err(why)) => {
                 let fault = opener.opening.log_is_wrong(&why);
                 self.on_opening_fault(fault);
@@ -125,6 +149,7 @@ impl Engine {
         }
     }
 
+    /// Begins to serve with what the directory holds. `is_reset` means that this storage has replaced damaged storage.
     fn finish_opening(&mut self, incarnation: Incarnation, is_reset: bool) {
         #[cfg(any(test, feature = "inspect"))]
         {
@@ -136,12 +161,13 @@ impl Engine {
         {
             self.state.kv = snapshot.machine;
             self.state.clock.follow(&self.raft, &self.state.kv);
+            // The program has had no change events for the keys in the snapshot.
             self.reported.resync_pending = true;
         }
         self.own.incarnation = incarnation;
         self.seat.is_reset = is_reset;
         self.snapshots.recall(&self.raft, &self.state.kv);
-        // The first hello must already contain the cluster id.
+        // This comes before `set_ready`: the first handshake must already contain the cluster id.
         self.set_cluster_and_version();
         self.transport.set_ready(incarnation);
         if let Some(replicas) = self.transport.replicas_mut() {
@@ -151,7 +177,7 @@ impl Engine {
         self.start_timers();
     }
 
-    /// The storage cannot be trusted: a damaged node waits for a reset permission, any other halts.
+    /// Handles a directory that cannot be opened. With damaged files, the node waits for a reset. Any other fault halts it.
     fn on_opening_fault(&mut self, fault: StorageFault) {
         let Phase::Opening(opener) = &self.phase else { return };
         if let Some(stored) = opener.opening.incarnation() {
@@ -165,15 +191,17 @@ impl Engine {
         }
     }
 
-    /// Lets this node found the cluster once its peers allow that.
+    /// Decides whether this node may take part in the bootstrap of a cluster with fixed members. With discovery, the autopilot decides.
     pub(in crate::engine) fn check_bootstrap(&mut self) {
         if self.raft.is_bootstrapped() || self.autopilot.discovery.is_some() {
             return;
         }
         let status = self.bootstrap.check(self.now, self.transport.peers());
         if self.has_peer_in_other_cluster() {
+            // The other cluster is committed, and the bootstrap in this log is not.
             self.raft.drop_bootstrap();
         }
+        // A node that was reset may have belonged to a cluster before, and one that joins expects an existing cluster.
         let may_bootstrap = status == BootstrapStatus::Allowed && !self.seat.is_reset && !self.settings.joins;
         self.raft.allow_bootstrap(may_bootstrap);
     }
@@ -189,7 +217,7 @@ impl Engine {
 
 // Disk operations. The driver performs them, and passes their results back as inputs.
 impl Engine {
-    /// Collects the next disk operations.
+    /// Turns the pending disk operations into effects. The phase decides which part uses the disk.
     pub(in crate::engine) fn take_disk_ops(&mut self) {
         if self.settings.storage == StorageKind::Memory {
             return;
@@ -216,11 +244,12 @@ impl Engine {
         self.effects.extend(ops.into_iter().map(|(op, what)| Effect::Disk { op, what }));
     }
 
-    /// Handles a completed disk operation.
+    /// Passes the result of a disk operation to the store, or to the opener while the node starts.
     pub(in crate::engine) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
         self.disk.times.done(op, self.now);
         let Phase::Opening(opener) = &mut self.phase else {
             if let Some(waited) = self.raft.store_mut().done(op, result) {
+                // A slow disk lengthens the adaptive election timeout.
                 self.raft.note_delay(waited);
             }
             return;
@@ -234,7 +263,7 @@ impl Engine {
         }
     }
 
-    /// Rewrites what is corrupted on the disk.
+    /// Reports corruption that the store has found in its files, and rewrites the log from memory if that is needed.
     fn repair_corruption(&mut self) {
         if let Some(corruption) = self.raft.store_mut().take_corruption() {
             self.effects.push_back(Effect::Event(Event::Rotten(corruption)));
@@ -252,10 +281,11 @@ impl Engine {
 
 // Stopping and halting.
 impl Engine {
-    /// Stops the node. It hands its role over first if it leaves, or uses discovery.
+    /// Handles a request to stop, or to leave the cluster. `asker` gets its answer once the node has stopped.
     pub(in crate::engine) fn on_stop_request(&mut self, asker: Asker, departure: Departure) {
         match &mut self.phase {
             Phase::Serving => {
+                // A node that leaves, or uses discovery, may have to hand its role over first.
                 let handover = self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure);
                 if let Some(ending) = handover {
                     self.enter_phase(Phase::HandingOver(Box::new(ending)));
@@ -263,6 +293,7 @@ impl Engine {
                     self.begin_stop(alloc::vec![asker]);
                 }
             }
+            // The node is ending already. All requests to stop are answered together.
             Phase::HandingOver(ending) => ending.tickets.push(asker),
             Phase::Stopping { tickets, .. } => tickets.push(asker),
             Phase::Opening(_) => {
@@ -270,7 +301,7 @@ impl Engine {
                 self.shut_down(Phase::Stopped);
                 self.requests.answer(asker, Answer::Stopped);
             }
-            // Only a recovery is left of its requests.
+            // The requests were closed when this phase began. Since then, a damaged node may have begun to recover or to observe.
             Phase::Halted(_) | Phase::Damaged(..) => {
                 self.recovery.close(Error::Unknown(Doubt::Stopped), &mut self.requests);
                 self.observer.end_feed(parts!(self), &CloseReason::Stopping);
@@ -281,7 +312,9 @@ impl Engine {
         }
     }
 
-    /// Runs the checks of the autopilot. Heartbeats, probes and the election timer cause enough turns for them.
+    /// Advances the handover, and runs the periodic checks of the autopilot, which manages the members under discovery.
+    ///
+    /// The checks are due twice in a heartbeat interval. Heartbeats, probes and the election timer cause enough turns for them.
     #[inline(never)]
     pub(in crate::engine) fn check_autopilot(&mut self) {
         let is_handover_over = self.autopilot.continue_handover(parts!(self), &self.observer);
@@ -299,28 +332,31 @@ impl Engine {
         self.autopilot.schedule_check(self.now + self.settings.heartbeat / 2, &self.phase);
     }
 
-    /// Ends the leases of the program, and transfers leadership. Both take an election timeout at most.
-    fn begin_stop(&mut self, tickets: Vec<Asker>) {
+    /// Begins to end the leases on the program's keys, and to transfer leadership. The whole stop may take one election timeout.
+    /// `stop_requests` are answered at its end.
+    fn begin_stop(&mut self, stop_requests: Vec<Asker>) {
         let timeout = self.settings.election_timeout;
-        // The rest of the time is for the log.
+        // The leases get half of the time. The other half is for the log.
         let are_leases_ending = self.requests.end_leases(self.now + timeout / 2);
         if are_leases_ending {
-            // A leader takes no writes while it transfers leadership.
+            // Their writes have to go out first: a leader takes no writes while it transfers leadership.
             self.send_requests();
         }
+        // A leader records the time by which keys expire, so that the next leader continues from there.
         self.state.clock.write_time(&self.settings, &mut self.raft, &self.state.kv);
+        // This does nothing unless the node leads.
         self.raft.hand_over();
-        self.enter_phase(Phase::Stopping { tickets, give_up_at: self.now + timeout });
+        self.enter_phase(Phase::Stopping { tickets: stop_requests, give_up_at: self.now + timeout });
     }
 
-    /// Stops the node once its leases have ended, its leadership is transferred and its log is durable, or the time for that is
-    /// over.
+    /// Stops the node once its leases have ended, its leadership is transferred and its log is durable, or at `give_up_at`.
     pub(in crate::engine) fn finish_stop(&mut self) {
         let Phase::Stopping { give_up_at, .. } = &self.phase else { return };
         let may_wait = self.now < *give_up_at;
         if may_wait && (self.raft.is_handing_over() || self.requests.are_leases_ending()) {
             return;
         }
+        // The seal marks the end of the log on the disk.
         self.raft.store_mut().seal();
         if may_wait && !self.raft.store().is_sealed() {
             return;
@@ -329,6 +365,7 @@ impl Engine {
         self.shut_down(Phase::Stopped);
     }
 
+    /// Halts the node if its store or Raft has recorded a fault.
     pub(in crate::engine) fn halt_on_fault(&mut self) {
         if let Some(fault) = self.raft.store().fault() {
             self.halt(Fault::Storage(fault.clone()));
@@ -337,13 +374,16 @@ impl Engine {
         }
     }
 
+    /// Ends all requests and connections at once, and reports the fault to the driver.
     pub(super) fn halt(&mut self, fault: Fault) {
         self.close_requests(&Refusal::Halted(fault.clone()), Some(&fault));
         self.shut_down(Phase::Halted(fault.clone()));
         self.effects.push_back(Effect::Halt { fault });
     }
 
-    /// Ends all requests, except for those to stop.
+    /// Ends all pending requests, except for the requests to stop.
+    ///
+    /// A request that cannot have taken effect is refused. For any other, the outcome is unknown, because of `fault` or else the stop.
     pub(super) fn close_requests(&mut self, refusal: &Refusal, fault: Option<&Fault>) {
         self.requests.close(fault);
         self.observer.end_feed(parts!(self), &CloseReason::Stopping);
@@ -354,7 +394,7 @@ impl Engine {
         self.recovery.close(Error::Unknown(doubt), &mut self.requests);
     }
 
-    /// Enters a last phase: closes all connections, and answers the requests to stop.
+    /// Enters `Stopped` or `Halted`: closes all connections, and answers the requests to stop.
     fn shut_down(&mut self, final_phase: Phase) {
         self.transport.stop();
         let previous = self.enter_phase(final_phase);

@@ -15,7 +15,9 @@ use crate::types::{Error, Index, Instant, Versioned};
 /// The keys of a node, valid until its next turn.
 #[derive(Clone, Debug)]
 pub struct Reader {
+    /// A handle on the keys of the engine. It copies none.
     keys: Keys,
+    /// The limit of a key, in bytes.
     max_key: usize,
     /// No other node can lead before this time.
     lease_until: Option<Instant>,
@@ -45,7 +47,9 @@ impl Reader {
 #[derive(Clone, Debug)]
 pub struct LocalState {
     view: View,
+    /// The limit of a key, in bytes.
     max_key: usize,
+    /// An error if the phase of the node refuses reads.
     refusal: Result<(), Error>,
 }
 
@@ -74,7 +78,7 @@ impl Engine {
         self.seat.admitted || (self.observer.is_active() && self.state.kv.applied() > Index(0))
     }
 
-    /// Returns `true` until this process has applied what it had stored, or has got its first copy of the keys.
+    /// Returns `true` until this process has applied what it had stored, or has got the keys for the first time.
     pub(in crate::engine) fn is_loading(&self) -> bool {
         !self.serves_its_state() || self.state.kv.applied() < self.raft.recalled()
     }
@@ -86,6 +90,7 @@ impl Engine {
         view
     }
 
+    /// Returns the state from which a driver can answer local reads.
     pub(crate) fn local_state(&self) -> LocalState {
         let refusal = self.check_request(&Request::ViewWith { read: Read::Local }, false);
         LocalState { view: self.local_view(), max_key: self.settings.limits.max_key, refusal }

@@ -8,6 +8,7 @@ use crate::io::{Effect, Event};
 use crate::types::MemoryUsage;
 
 impl Engine {
+    /// Returns the configured limit of memory, if there is one.
     pub(crate) fn memory_bytes(&self) -> Option<usize> {
         self.settings.limits.memory_bytes
     }
@@ -17,6 +18,7 @@ impl Engine {
         self.state.kv.memory_bytes() + self.raft.log().bytes() + self.state.watches.history.bytes()
     }
 
+    /// Records the memory of the process. While little is available, the quota is lowered to the present size of the state.
     #[cold]
     pub(in crate::engine) fn on_memory_report(&mut self, usage: MemoryUsage) {
         let limit = self.memory_bytes().unwrap_or(usage.resident_bytes.saturating_add(usage.available_bytes));
@@ -24,6 +26,7 @@ impl Engine {
         let state = &mut self.state;
         state.memory.note(usage, model, limit, &state.kv, self.now);
         let was_lowered = state.quota.lowered().is_some();
+        // The end of a shortage takes more memory than its beginning, so that the quota does not flap.
         let min_available = if was_lowered { limit / 6 } else { limit / 8 };
         let is_short = usage.available_bytes < min_available;
         state.quota.lower_to(is_short.then(|| state.kv.bytes()), &mut self.transport);

@@ -1,5 +1,5 @@
-//! Messages between nodes besides consensus: writes, sessions and reads that this node or its followers
-//! send to the leader, the member list, and reports of full disks.
+//! Messages between nodes besides consensus ([`Service`]): the writes, sessions and reads that a node sends to its leader, the member
+//! list, and reports of full disks. A `question` is the number by which a node matches an answer to its request.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -41,10 +41,13 @@ impl From<WriteRejection> for NotAppended {
     }
 }
 
-/// Why the cluster does not take a write of a higher level yet.
+/// Why the cluster does not take a write of a higher level yet. The level is the feature version of the log.
 enum TooNew {
+    /// The leader cannot confirm that all members support the level.
     Members(LevelError),
+    /// The leader does not support the level.
     Leader(NodeId),
+    /// The leader is configured to keep the present level.
     Held { by: NodeId },
 }
 
@@ -62,6 +65,7 @@ impl fmt::Display for TooNew {
 const MAX_CHANGE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 impl Engine {
+    /// Handles a message of a peer that is not part of consensus. Only a write has a `payload`.
     pub(in crate::engine) fn serve(&mut self, from: &NodeId, service: Service, payload: Bytes) {
         // A provisional peer may only exchange consensus messages. A leader, which could grant any of these
         // requests, knows all members and needs no provisional link.
@@ -123,7 +127,7 @@ impl Engine {
             }
             Service::Refused { seq, attempt, why } => self.requests.refused(seq, attempt, why),
             Service::TooNew { seq, attempt, why } => {
-                // It names members, so it is short.
+                // An honest reason only names members, so it is short.
                 let why = why.chars().take(MAX_REASON_CHARS).collect();
                 self.requests.refused_with(seq, attempt, Some(Refusal::NotYet { why }));
             }
@@ -223,6 +227,7 @@ impl Engine {
         self.raft.change_members(requester, change, self.now + within)
     }
 
+    /// Sends a peer the reason why its membership change failed.
     fn refuse_change(&mut self, to: &NodeId, question: u64, why: ReconfigureError) {
         let detail = self.transport.in_the_way(&why);
         self.transport.send_service(to, Service::NotReconfigured { question, why, detail }, &[]);
@@ -268,7 +273,7 @@ impl Engine {
         let limits = &self.settings.limits;
         let payload_bytes = write.content.payload();
         match check_room(&self.raft, limits, payload_bytes) {
-            // They are small, and each node sends one at a time. Without them, it would lose its leases.
+            // Renewals may use the reserve of the log. They are small, each node sends one at a time, and its leases depend on them.
             Err(_) if write.content.renews_leases() => check_reserve(&self.raft, limits, payload_bytes)?,
             checked => checked?,
         }
@@ -400,6 +405,7 @@ impl Engine {
         }
     }
 
+    /// Sends leadership transfers and membership changes to the leader, or starts them if this node leads.
     pub(in crate::engine) fn forward_admin_requests(&mut self) {
         if self.admin.is_empty() {
             return;
@@ -430,7 +436,7 @@ impl Engine {
         }
     }
 
-    /// Tells the members what has changed at this node.
+    /// Notifies the members of what has changed at this node.
     pub(in crate::engine) fn announce(&mut self) {
         let is_full = self.raft.store().is_full();
         if self.announced.room(is_full, &mut self.transport) {
@@ -457,8 +463,8 @@ impl Engine {
         }
     }
 
-    /// As a leader, tells the members that a copy advances. To a member that ends, the message also prolongs its handover, so such a
-    /// member gets it by the stricter rule of `fleet/handover/progress.rs`.
+    /// Notifies the members that a snapshot transfer of this leader advances. The same message prolongs the handover of a member that
+    /// ends, so such a member gets it only by the stricter rule of `fleet/handover/progress.rs`.
     #[cold]
     fn report_snapshot_transfers(&mut self) {
         if self.slow_leaders.check_copies(parts!(self), self.feeds.chunks) {
@@ -471,7 +477,8 @@ impl Engine {
         }
     }
 
-    /// Releases the entries that all members hold, unless there may be observers. One that moves here needs the end of the log.
+    /// Releases the entries that all members hold, unless there may be observers: an observer that moves to this node needs the end
+    /// of the log.
     fn shorten_log(&mut self, up_to: Index) {
         let may_have_observers = self
             .transport
@@ -482,6 +489,7 @@ impl Engine {
         }
     }
 
+    /// Records whether the disk of a peer is full, and reports a change.
     fn set_peer_disk_full(&mut self, from: &NodeId, is_full: bool) {
         let is_news = self.raft.is_disk_full(from) != is_full;
         self.raft.note_room(from, is_full);
@@ -490,10 +498,12 @@ impl Engine {
         }
     }
 
+    /// Handles a leadership transfer or membership change that failed. A retry waits for one heartbeat interval.
     fn admin_request_failed(&mut self, question: u64, why: AdminError) {
         self.admin.failed(question, why, self.now + self.settings.heartbeat, &mut self.requests);
     }
 
+    /// Answers the leadership transfers and membership changes that have taken effect.
     #[inline(always)]
     pub(in crate::engine) fn answer_admin_requests(&mut self) {
         if self.admin.is_empty() {
@@ -581,6 +591,7 @@ impl Engine {
         self.transport.introduce(peer, members);
     }
 
+    /// Reports to pending requests and to the program that the disk of a node has become full, or has room again.
     fn report_disk_full(&mut self, node: NodeId, is_full: bool) {
         self.requests.set_full_disks(self.raft.full_disks());
         self.effects.push_back(Effect::Event(Event::DiskFull { node, is_full }));

@@ -5,8 +5,8 @@
 //!    acknowledged.
 //! 2. The result is a snapshot of a new cluster, and it is installed like one from a leader: it replaces
 //!    state and log once it is durable. After a crash or on a full disk, everything is as before.
-//! 3. Its revision is far above any that the former cluster can have assigned, so no revision is reused.
-//! 4. Meanwhile the node has no links. Afterwards it refuses the nodes of the former cluster.
+//! 3. Its revision is far above any that the previous cluster can have assigned, so no revision is reused.
+//! 4. Meanwhile the node has no links. Afterwards it refuses the nodes of the previous cluster.
 
 use alloc::boxed::Box;
 use alloc::string::ToString;
@@ -34,6 +34,7 @@ use crate::types::{
 /// The recovery in progress, if any.
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct Recovery {
+    /// Set from the request until the recovered state has replaced the log, or the recovery has failed.
     under_way: Option<UnderWay>,
     /// Turns the files of a damaged node into the storage of its new cluster.
     pub(in crate::engine) recoverer: Option<Box<Recoverer>>,
@@ -43,7 +44,9 @@ pub(in crate::engine) struct Recovery {
 
 #[derive(Clone, Debug, Hash)]
 struct UnderWay {
+    /// `None` once the request has been answered with a timeout.
     asker: Option<Asker>,
+    /// When the request times out.
     deadline: Instant,
     /// `None` while the files of a damaged node are still being read.
     report: Option<Report>,
@@ -84,7 +87,7 @@ impl Recovery {
         Ok(is_done)
     }
 
-    /// Answers the request once the state has replaced the log. Returns `true` at that time.
+    /// Answers the request once the state has replaced the log. Returns `true` if the recovery has ended with this call.
     #[cold]
     pub(in crate::engine) fn finish(&mut self, applied: Index, requests: &mut PendingRequests) -> bool {
         let is_done = |under_way: &mut UnderWay| {
@@ -147,7 +150,7 @@ impl Engine {
         self.observer.abandon_feed(parts!(self));
         self.transport.close_all(&CloseReason::Starting);
         self.deliver_all();
-        // These requests were for the former cluster.
+        // These requests were for the previous cluster.
         let why = "this node was recovered alone, and the request was for its former cluster".into();
         self.admin.close(&Refusal::NoQuorum { why }, &mut self.requests);
         self.recovery.begin(asker, deadline, Some(report));
@@ -297,7 +300,7 @@ fn snapshot_of_backup(
     held.genesis.storage = storage;
     // The revisions of the new cluster start above this one.
     held.last.index = kept.max(Index(above.saturating_sub(1)));
-    // The new cluster begins with its first term, however many the former one has had.
+    // The new cluster begins with its first term, however many the previous one has had.
     held.last.term = Term(1);
     let next = held
         .alone(&own.id, own.incarnation, cluster, Succession::Restore(date))

@@ -37,8 +37,7 @@ impl Engine {
         }
     }
 
-    /// Resets the storage if a leader has permitted that: all former files are quarantined, and the node gets a new
-    /// incarnation.
+    /// Resets a damaged node if a leader has permitted that, unless the node is recovering alone.
     pub(in crate::engine) fn reset_if_permitted(&mut self) {
         let is_permitted = take_reset_permission(&mut self.transport);
         if is_permitted && self.recovery.recoverer.is_none() {
@@ -46,7 +45,7 @@ impl Engine {
         }
     }
 
-    /// Resets a replica that has no place in its cluster: its files are damaged, or that cluster is gone.
+    /// Resets a replica that no cluster needs: its files are damaged, or its cluster is gone.
     #[cold]
     pub(in crate::engine) fn reset_outsider(&mut self) {
         if self.phase.is_damaged() {
@@ -63,7 +62,7 @@ impl Engine {
         self.transport.forget_cluster();
     }
 
-    /// Restarts a damaged node. Its requests have ended.
+    /// Restarts a damaged node. Its requests ended when the damage was found.
     pub(super) fn restart_damaged(&mut self, open: fn(Origin, u64) -> Opening) {
         let Phase::Damaged(_, next_incarnation) = &mut self.phase else { return };
         let next_incarnation = next_incarnation.clone();
@@ -79,7 +78,8 @@ impl Engine {
         self.restart(next_incarnation, open);
     }
 
-    /// Restarts the node within this process, with a new boot id and an opening created by `open`.
+    /// Restarts the node within this process, with a new boot id. `open` either resets the directory, or opens what a recovery has
+    /// left there. Its second argument is the number of the next disk operation.
     fn restart(&mut self, mut next_incarnation: Box<NextIncarnation>, open: fn(Origin, u64) -> Opening) {
         let NextIncarnation { settings, prng } = &mut *next_incarnation;
         let incarnation = Incarnation::new(prng.next_u128(), settings.level());

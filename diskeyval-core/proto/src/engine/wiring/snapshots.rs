@@ -49,7 +49,7 @@ impl Engine {
         }
     }
 
-    /// Continues to write snapshots to the disk.
+    /// Continues to write snapshots to the disk, installs one that has become durable, and compacts the log.
     pub(in crate::engine) fn write_snapshots(&mut self) {
         if let Some(volume) = self.disk.volume {
             self.raft.store_mut().set_volume(volume, self.state.kv.snapshot_bytes());
@@ -64,7 +64,7 @@ impl Engine {
         self.snapshots.finish(&mut self.raft, &self.state.kv, &mut self.requests);
     }
 
-    /// Handles the replacement of the state by a snapshot, which includes the results of pending writes.
+    /// Updates the other parts after a snapshot has replaced the state.
     pub(in crate::engine) fn on_state_replaced(&mut self) {
         self.set_cluster_and_version();
         self.state.clock.follow(&self.raft, &self.state.kv);

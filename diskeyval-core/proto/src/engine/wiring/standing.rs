@@ -1,4 +1,5 @@
-//! The status of a node, and the reason why it cannot serve requests.
+//! The status of a node, and the reason why it cannot serve requests. The *standing* is the state of a node as operators see it,
+//! a *part* is the role of a member, and a *seat* is a member's id together with its admitted incarnation.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -109,6 +110,7 @@ fn own_trouble(engine: &Engine, slow_disks: &SlowDisks) -> Option<String> {
         .or_else(|| shortage(engine))
 }
 
+/// Returns the members that slow down or limit the cluster, each with a description. `reported` is the status of an observer's member.
 fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, String)> {
     // A client, and so an observer, gets this list as the trouble of its node.
     let reported = reported.and_then(|status| {
@@ -121,7 +123,7 @@ fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, Strin
         .collect()
 }
 
-/// Returns the members as an observer sees them: it has one link, and knows the rest from the member there.
+/// Returns the members as an observer sees them: it has one link, and knows the rest from what the linked member has `reported`.
 fn as_observed(
     engine: &Engine,
     mut members: Vec<MemberStatus>,
@@ -154,6 +156,7 @@ fn shortage(engine: &Engine) -> Option<String> {
     engine.raft.starvation().or_else(|| engine.snapshots.trouble()).or_else(|| engine.raft.storm())
 }
 
+/// Returns the disks, of this node and of its peers, that are too slow for the election timeout.
 fn slow_disks(engine: &Engine) -> SlowDisks {
     // A process that stands still gets the results of fast disks late, too.
     if !engine.phase.takes_part()
@@ -166,6 +169,7 @@ fn slow_disks(engine: &Engine) -> SlowDisks {
     engine.disk.times.too_slow(engine.now, engine.settings.election_timeout, leader_term)
 }
 
+/// Returns the status of this node and of each peer, ordered by id. `reported` is the status of an observer's member.
 fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberStatus> {
     let last = engine.raft.log().last();
     let configuration = engine.raft.configuration();
@@ -258,6 +262,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
     members
 }
 
+/// Returns whether this node serves, or else what it waits for.
 pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
     match &engine.phase {
         Phase::Opening(_) => return Standing::Opening,
@@ -436,7 +441,7 @@ const NO_ROOM: &str =
 const OTHER_INCARNATION: &str = "this node lost its data and is not admitted yet. The leader admits it once it has caught up, the previous \
     process with its id is silent, and a majority of the other members responds";
 
-/// The same, if the other members are no majority.
+/// The status of a node whose seat belongs to another incarnation, if the other members are no majority.
 const TOO_FEW: &str = "this node lost its data, and a cluster of one or two has no majority without it that could admit it: recover \
     the other node (`recover`), or restore a backup";
 
