@@ -66,7 +66,9 @@ impl Turns {
     fn settle(&mut self) {
         loop {
             let mut turn = self.engine.turn(self.now);
-            self.done.drain(..).for_each(|input| turn.input(input));
+            for input in self.done.drain(..) {
+                turn.input(input);
+            }
             for effect in turn.end() {
                 match effect {
                     Effect::Disk { op, what } => {

@@ -217,7 +217,9 @@ fn a_corrupted_snapshot_is_written_again_once_there_is_room() {
     node.refuses =
         |op| matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full);
     let snapshots = node.folder.files.iter_mut().filter(|(file, _)| matches!(file, FileName::Snapshot(_)));
-    snapshots.for_each(|(_, bytes)| bytes[70] ^= 4);
+    for (_, bytes) in snapshots {
+        bytes[70] ^= 4;
+    }
     node.advance(Duration::from_secs(20));
     assert!(node.events.iter().any(|event| matches!(event, Event::Rotten(_))));
     assert!(node.ops.len() < 100, "a disk that is full is left alone for a while");
@@ -318,7 +320,9 @@ fn a_large_segment_is_preallocated_in_parts_and_a_crash_meanwhile_is_harmless() 
     assert_eq!(size_of_last(&node).1, 1 << 20, "it came to its size");
     for turns in 0..40 {
         let mut node = Node::new(large(), Folder::default(), 1);
-        (0..turns).for_each(|_| node.turn());
+        for _ in 0..turns {
+            node.turn();
+        }
         let mut node = Node::start(large(), node.folder, 2);
         assert_eq!(node.halted, None, "after {turns} turns");
         node.set("k", 10).expect("a write");

@@ -77,7 +77,9 @@ impl Node {
 
     pub(crate) fn turn(&mut self) {
         let mut turn = self.engine.turn(self.now);
-        self.inputs.drain(..).for_each(|input| turn.input(input));
+        for input in self.inputs.drain(..) {
+            turn.input(input);
+        }
         let effects: Vec<Effect> = turn.end().collect();
         for effect in effects {
             match effect {

@@ -55,7 +55,9 @@ impl Fleet {
     fn of(observers: usize, has_disks: bool) -> Fleet {
         let mut fleet = Fleet { has_disks, ..Fleet::default() };
         for count in [10, observers] {
-            (0..count).for_each(|_| fleet.start());
+            for _ in 0..count {
+                fleet.start();
+            }
             fleet.until(|fleet| fleet.running().all(|node| fleet.engine(node).is_ready()));
         }
         assert!((10..10 + observers).all(|node| fleet.engine(node).status().standing == Standing::Observer));
@@ -72,12 +74,16 @@ impl Fleet {
     fn run(&mut self, node: usize) {
         let config = Config::discover("fleet:1").expect("a name");
         let mut config = if self.has_disks { config.persist("data") } else { config };
-        (config.node_id, config.founding_grace) =
-            (self.world.nodes[node].id.clone(), Duration::from_millis(100));
-        config.persistence.iter_mut().for_each(|persistence| persistence.compact_every = 1 << 20);
+        config.node_id = self.world.nodes[node].id.clone();
+        config.founding_grace = Duration::from_millis(100);
+        if let Some(persistence) = &mut config.persistence {
+            persistence.compact_every = 1 << 20;
+        }
         let limits = &mut config.limits;
-        (limits.max_value, limits.state_bytes) = (32 << 10, Some(QUOTA));
-        (limits.append_window, limits.max_uncommitted) = (128 << 10, 256 << 10);
+        limits.max_value = 32 << 10;
+        limits.state_bytes = Some(QUOTA);
+        limits.append_window = 128 << 10;
+        limits.max_uncommitted = 256 << 10;
         let engine = Engine::open(config.validate().expect("valid"), Seed::from_u64(self.starts));
         let inbox = alloc::vec![Input::Listen { changes: true }];
         self.world.nodes[node] = Node { id: config.node_id, engine: Some(engine), inbox };
@@ -104,7 +110,9 @@ impl Fleet {
     }
 
     fn kill(&mut self, node: usize) {
-        self.world.conns(node).into_iter().for_each(|(conn, _)| drop(self.world.close(conn, "reset")));
+        for (conn, _) in self.world.conns(node) {
+            self.world.close(conn, "reset");
+        }
         self.world.nodes[node].engine = None;
         self.list();
     }
@@ -125,7 +133,9 @@ impl Fleet {
             }
             let is_due = self.engine(node).deadline().is_some_and(|due| due.at <= self.world.now);
             if (is_due || !self.world.nodes[node].inbox.is_empty()) && self.frozen != Some(node) {
-                self.world.turn(node).into_iter().for_each(|effect| self.perform(node, effect));
+                for effect in self.world.turn(node) {
+                    self.perform(node, effect);
+                }
             }
         }
         self.world.deliver_all();
@@ -331,7 +341,9 @@ fn observers_inherit_the_cluster_when_all_members_end() {
     while !stops.iter().all(|stop| fleet.answers.contains_key(stop)) {
         fleet.set(11, "w");
     }
-    (0..10).for_each(|node| fleet.kill(node));
+    for node in 0..10 {
+        fleet.kill(node);
+    }
     fleet.until(|fleet| (10..13).all(|node| fleet.engine(node).status().standing == Standing::Member));
     assert_eq!(fleet.get(12, "k", Read::Linearizable), Some("w".into()));
 }
@@ -361,14 +373,20 @@ fn the_probes_of_an_idle_fleet_grow_linearly() {
 fn answers_from_before_a_recovery_show_no_second_cluster() {
     let mut fleet = Fleet::default();
     let are_ready = |fleet: &Fleet| fleet.running().all(|node| fleet.engine(node).is_ready());
-    (0..3).for_each(|_| fleet.start());
+    for _ in 0..3 {
+        fleet.start();
+    }
     fleet.until(are_ready);
-    (1..3).for_each(|node| fleet.kill(node));
+    for node in 1..3 {
+        fleet.kill(node);
+    }
     fleet.until(|fleet| fleet.engine(0).status().leader.is_none());
     // As after a restart, the survivor probes itself while it belongs to the former cluster.
     let addresses = alloc::vec![Address::new("h0", 2).expect("an address")];
     fleet.world.ask(0, Request::Discovered { addresses, trouble: None }, BUDGET);
-    (0..2).for_each(|_| fleet.start());
+    for _ in 0..2 {
+        fleet.start();
+    }
     fleet.pass(BUDGET);
 
     assert!(matches!(fleet.ask(0, Request::Recover), Answer::Recovered(Ok(_))));

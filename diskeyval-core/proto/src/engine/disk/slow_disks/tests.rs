@@ -47,14 +47,20 @@ fn a_fast_fsync_or_an_idle_time_ends_the_report() {
 #[test]
 fn an_fsync_that_does_not_end_is_reported_and_the_wait_for_another_is_not() {
     let mut times = DiskTimes::default();
-    (1..=4).for_each(|op| request(&mut times, op, 0));
+    for op in 1..=4 {
+        request(&mut times, op, 0);
+    }
     assert_eq!([reported(&times, 299), reported(&times, 60_000)], [None, Some(60_000)]);
-    (1..=4).for_each(|op| times.done(OpId(op), at(100 * op)));
+    for op in 1..=4 {
+        times.done(OpId(op), at(100 * op));
+    }
     assert_eq!(reported(&times, 400), None);
 }
 
 fn run(world: &mut World, commands: &[&str]) {
-    commands.iter().for_each(|command| run_command(world, command));
+    for command in commands {
+        run_command(world, command);
+    }
 }
 
 /// Returns the explanation of a node by its own status alone.

@@ -77,7 +77,9 @@ fn request_after(request: &Request, answer: Answer, after: Position) -> Option<(
             let (Answer::Backup(Ok(stream)), mut reader) = (answer, BackupReader::default()) else {
                 panic!("no backup")
             };
-            stream.for_each(|piece| reader.push(&piece.expect("a piece")).expect("it is valid"));
+            for piece in stream {
+                reader.push(&piece.expect("a piece")).expect("it is valid");
+            }
             (
                 "Restore",
                 Request::Restore { backup: Box::new(reader.finish().expect("it is whole")), above: 0 },
@@ -107,7 +109,8 @@ fn facts_of_requests(fleet: &mut Fleet, node: usize) -> Facts {
     let (mut facts, mut request) = (Facts::new(), Request::Status);
     let mut answer = fleet.ask(node, Request::Status);
     while let Some((name, next)) = request_after(&request, answer, after) {
-        (answer, request) = (fleet.ask(node, next.clone()), next);
+        answer = fleet.ask(node, next.clone());
+        request = next;
         facts.push((
             name,
             match &answer {
@@ -131,7 +134,9 @@ fn new_removed_and_admitted_replicas_answer_as_a_learner_does() {
     fleet.until_it_is(admitted, &Standing::Learner);
     fleet.run(removed);
     fleet.start();
-    [new, removed].into_iter().for_each(|node| fleet.until_it_is(node, &Standing::Observer));
+    for node in [new, removed] {
+        fleet.until_it_is(node, &Standing::Observer);
+    }
     fleet.pass(Duration::from_secs(2));
     let revision = fleet.set(0, "v");
     fleet.fill(QUOTA / 30_500);
@@ -141,12 +146,14 @@ fn new_removed_and_admitted_replicas_answer_as_a_learner_does() {
 
     let nodes = [new, removed, admitted, LEARNER];
     let mut all = nodes.map(|node| facts_of_status(&fleet.engine(node).status(), revision));
-    nodes.iter().zip(&mut all).for_each(|(node, facts)| facts.extend(facts_of_requests(&mut fleet, *node)));
+    for (node, facts) in nodes.iter().zip(&mut all) {
+        facts.extend(facts_of_requests(&mut fleet, *node));
+    }
     for (node, facts) in nodes.iter().zip(&all) {
         assert_eq!(facts.len(), all[3].len());
         for (fact, of_learner) in facts.iter().zip(&all[3]) {
             assert!(
-                fact == of_learner || *node != admitted && MAY_DIFFER.contains(&fact.0),
+                fact == of_learner || (*node != admitted && MAY_DIFFER.contains(&fact.0)),
                 "n{node}: {fact:?}, not {of_learner:?}"
             );
         }

@@ -7,7 +7,9 @@ use crate::types::FileName;
 impl Fleet {
     fn heal_disk(&mut self) {
         let (node, waiting) = self.hung.take().expect("a disk hangs");
-        waiting.into_iter().for_each(|(op, what)| self.perform(node, Effect::Disk { op, what }));
+        for (op, what) in waiting {
+            self.perform(node, Effect::Disk { op, what });
+        }
     }
 
     fn restart_damaged(&mut self, node: usize) {
@@ -51,9 +53,12 @@ fn a_former_leader_gives_up_entries_that_were_never_committed() {
         let leader = (0..3).find(|node| fleet.engine(*node).is_leader()).expect("a leader");
         fleet.set(leader, "committed");
         fleet.pass(Duration::from_millis(100));
-        (0..writes)
-            .for_each(|_| _ = fleet.world.ask(leader, Request::Write(Command::set("k", "lost")), BUDGET));
-        fleet.world.turn(leader).into_iter().for_each(|effect| fleet.perform(leader, effect));
+        for _ in 0..writes {
+            fleet.world.ask(leader, Request::Write(Command::set("k", "lost")), BUDGET);
+        }
+        for effect in fleet.world.turn(leader) {
+            fleet.perform(leader, effect);
+        }
         let last = fleet.engine(leader).raft.log().last();
         fleet.kill(leader);
         fleet.until_it_is(10, &Standing::Learner);
@@ -71,7 +76,9 @@ fn an_observer_is_recovered_with_all_that_it_has_served_and_the_others_follow() 
         let mut fleet = Fleet::of(3, has_disks);
         let revision = fleet.set(10, "served");
         assert!(matches!(fleet.ask(10, Request::Recover), Answer::Recovered(Err(_))), "there is a leader");
-        (0..9).for_each(|node| fleet.kill(node));
+        for node in 0..9 {
+            fleet.kill(node);
+        }
         fleet.pass(Duration::from_secs(2));
         for node in (10..13).filter(|_| restarts) {
             fleet.kill(node);
@@ -85,7 +92,9 @@ fn an_observer_is_recovered_with_all_that_it_has_served_and_the_others_follow() 
         fleet.pass(Duration::from_secs(3));
         assert_eq!(fleet.engine(11).status().cluster_id, fleet.engine(9).status().cluster_id);
         fleet.kill(9);
-        (10..13).for_each(|node| fleet.until_it_is(node, &Standing::Member));
+        for node in 10..13 {
+            fleet.until_it_is(node, &Standing::Member);
+        }
         assert_eq!(fleet.get(12, "k", Read::Linearizable), Some("served".into()));
         assert!(fleet.set(11, "next") > revision);
         assert_eq!(!fleet.disks[11].aside.is_empty(), has_disks);
@@ -96,11 +105,15 @@ fn an_observer_is_recovered_with_all_that_it_has_served_and_the_others_follow() 
 fn a_damaged_observer_resets_once_a_leader_confirms_that_it_has_no_place() {
     let mut fleet = Fleet::of(1, true);
     fleet.set(10, "v");
-    (0..2).for_each(|node| fleet.kill(node));
+    for node in 0..2 {
+        fleet.kill(node);
+    }
     fleet.restart_damaged(10);
     fleet.pass(Duration::from_secs(5));
     assert!(fleet.engine(10).phase.is_damaged() && fleet.disks[10].aside.is_empty());
-    (0..2).for_each(|node| fleet.run(node));
+    for node in 0..2 {
+        fleet.run(node);
+    }
     fleet.until_it_is(10, &Standing::Observer);
     assert_eq!(fleet.get(10, "k", Read::Local), Some("v".into()));
 }
@@ -156,9 +169,15 @@ fn a_member_that_cannot_store_sends_its_observers_away() {
 fn an_observer_keeps_the_last_copy_beside_a_newly_founded_cluster() {
     let mut fleet = Fleet::of(1, true);
     fleet.set(10, "served");
-    (0..11).for_each(|node| fleet.kill(node));
-    (0..3).for_each(|_| fleet.start());
-    (0..100).for_each(|_| _ = fleet.set(11, "of the empty cluster"));
+    for node in 0..11 {
+        fleet.kill(node);
+    }
+    for _ in 0..3 {
+        fleet.start();
+    }
+    for _ in 0..100 {
+        fleet.set(11, "of the empty cluster");
+    }
     fleet.run(10);
     fleet.pass(BUDGET);
     for node in [10, 11] {
@@ -176,7 +195,9 @@ fn an_observer_keeps_the_last_copy_beside_a_newly_founded_cluster() {
 #[test]
 fn a_restarted_member_of_a_full_cluster_never_writes_through_another_one() {
     let mut fleet = Fleet::of(0, true);
-    [0, 1, 9].into_iter().for_each(|node| fleet.kill(node));
+    for node in [0, 1, 9] {
+        fleet.kill(node);
+    }
     fleet.pass(Duration::from_secs(3));
     fleet.run(9);
     fleet.until(|fleet| fleet.engine(9).observer.is_active());
@@ -201,8 +222,12 @@ fn a_restarted_voter_is_a_member_while_it_lacks_a_majority_but_not_while_it_catc
         engine.is_member()
     });
 
-    fleet.running().for_each(|node| fleet.kill(node));
-    [follower, learner].into_iter().for_each(|node| fleet.run(node));
+    for node in fleet.running() {
+        fleet.kill(node);
+    }
+    for node in [follower, learner] {
+        fleet.run(node);
+    }
     fleet.until(|fleet| fleet.engine(follower).status().standing == Standing::Member);
     let write = Request::Write(Command::set("k", "v"));
     let answer = fleet.ask(follower, write);

@@ -9,10 +9,16 @@ fn blank_replicas_found_nothing_beside_an_unlisted_observer_and_recover_keeps_it
         fleet.fill(3);
         fleet.set(10, "last");
         fleet.unlisted = Some(10);
-        (0..10).for_each(|member| fleet.kill(member));
-        (0..3).for_each(|_| fleet.start());
+        for member in 0..10 {
+            fleet.kill(member);
+        }
+        for _ in 0..3 {
+            fleet.start();
+        }
         // That is longer than memory-only replicas remember a cluster that is gone.
-        (0..2).for_each(|_| fleet.pass(Duration::from_secs(18)));
+        for _ in 0..2 {
+            fleet.pass(Duration::from_secs(18));
+        }
         for blank in 11..14 {
             let standing = fleet.engine(blank).status().standing;
             assert!(
