@@ -23,7 +23,7 @@ pub(crate) struct Node {
     pub(crate) inputs: Vec<Input>,
     /// Returns the error of a disk operation that is to fail.
     pub(crate) refuses: fn(&DiskOp) -> Option<DiskError>,
-    /// The process crashes before such an operation. That one and all later ones are not performed.
+    /// The process crashes before the first operation that matches, and performs none from then on.
     pub(crate) dies_at: fn(&DiskOp) -> bool,
     /// The process crashes after this number of operations.
     pub(crate) left: usize,

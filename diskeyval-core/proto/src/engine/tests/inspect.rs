@@ -38,7 +38,7 @@ fn a_removed_node_reports_that_it_is_admitted_again() {
     assert_eq!(node.engine.seat.removed_by, None);
 }
 
-/// The simulator expects that a leader tells its followers what is committed.
+/// The simulator expects that a leader reports the commit index to its followers.
 #[test]
 fn a_stopped_leader_tells_its_followers_nothing() {
     let mut world = World::default();

@@ -1,4 +1,4 @@
-//! A node that recovers alone. Whenever it crashes, the next start finds either the former or the new
+//! A node that recovers alone. Whenever it crashes, the next start finds either the previous or the new
 //! cluster.
 
 use alloc::string::ToString;
@@ -75,7 +75,7 @@ fn a_crash_during_recovery_leaves_the_former_or_the_new_cluster() {
         node.advance(Duration::from_secs(1));
         node.left = left;
         recover(&mut node);
-        let is_told = matches!(node.answers[..], [Answer::Recovered(Ok(_))]);
+        let is_answered = matches!(node.answers[..], [Answer::Recovered(Ok(_))]);
         let is_done = node.left > 0;
         // Operations that were not performed are lost.
         let mut again = start(node.folder, 3);
@@ -88,7 +88,7 @@ fn a_crash_during_recovery_leaves_the_former_or_the_new_cluster() {
             assert!(again.engine.is_ready());
         } else {
             former += 1;
-            assert!(!is_told, "what was answered is kept");
+            assert!(!is_answered, "what was answered is kept");
             assert_eq!((status.cluster_id, status.last_index), (Some(ClusterId(7)), Index(3)));
         }
         if is_done {
@@ -98,7 +98,7 @@ fn a_crash_during_recovery_leaves_the_former_or_the_new_cluster() {
     assert!(former > 3 && next > 3, "{former} times the former, {next} times the next");
 }
 
-/// The same with a corrupted last flush that was acknowledged. Entry 3 is left out.
+/// The last flush was acknowledged, and is corrupted. Entry 3 is left out.
 #[test]
 fn a_crash_during_recovery_leaves_the_same_damage_or_the_new_cluster() {
     let mut prepared = start(Folder::default(), 1);

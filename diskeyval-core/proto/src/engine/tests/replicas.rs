@@ -47,7 +47,7 @@ struct Fleet {
 }
 
 impl Fleet {
-    /// Returns ten members, and so many observers after them.
+    /// Returns ten members, followed by `observers` observers.
     fn with_observers(observers: usize) -> Fleet {
         Fleet::of(observers, false)
     }
@@ -230,7 +230,7 @@ impl Fleet {
         member.as_str()[1..].parse().expect("a number")
     }
 
-    /// Sets so many keys to values of 30 kB.
+    /// Sets `keys` keys to values of 30 kB.
     fn fill(&mut self, keys: usize) {
         for key in 0..keys {
             let written =
@@ -252,7 +252,7 @@ impl Fleet {
     }
 
     /// Ends a learner that does not serve an observer.
-    fn free_a_place(&mut self, observer: usize) {
+    fn free_a_learner_slot(&mut self, observer: usize) {
         let learner = if self.member_of(observer) == 9 { 8 } else { 9 };
         self.ask(learner, Request::Stop);
         self.kill(learner);
@@ -298,7 +298,7 @@ fn an_admitted_observer_keeps_its_leases_watches_and_events() {
     let watch = Request::Watch { range: KeyRange::one("w"), after, with_keys: false };
     let watch = fleet.world.ask(10, watch, Duration::from_secs(60));
     fleet.changes(10);
-    fleet.free_a_place(10);
+    fleet.free_a_learner_slot(10);
     let mut revisions = Vec::new();
     while fleet.engine(10).observer.is_active() {
         revisions.push(fleet.set(10, "v"));
@@ -322,7 +322,7 @@ fn a_write_that_is_on_its_way_at_the_admission_is_applied_once() {
     fleet.deaf = Some(10);
     let add = fleet.world.ask(10, Request::Batch(Batch::from(Op::add("count", 1))), BUDGET);
     fleet.until(|fleet| fleet.engine(0).state.kv.get(b"count").is_some());
-    fleet.free_a_place(10);
+    fleet.free_a_learner_slot(10);
     let added = fleet.answer(add);
     assert!(fleet.engine(10).is_member());
     assert!(

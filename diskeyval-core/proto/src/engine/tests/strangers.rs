@@ -28,14 +28,14 @@ fn settings(peers: &[&str]) -> Settings {
     config.validate().expect("a good configuration")
 }
 
-fn said(write: impl FnOnce(&mut BytesMut)) -> Bytes {
+fn encode(write: impl FnOnce(&mut BytesMut)) -> Bytes {
     let mut bytes = BytesMut::new();
     write(&mut bytes);
     bytes.freeze()
 }
 
-fn word(message: Outgoing) -> Bytes {
-    said(|out| wire::write_raft(out, message, core::iter::empty()))
+fn raft_frame(message: Outgoing) -> Bytes {
+    encode(|out| wire::write_raft(out, message, core::iter::empty()))
 }
 
 /// Opens an inbound connection with the certificate of a node.
@@ -45,7 +45,7 @@ fn connect(node: &mut Node, conn: u64, who: &str) {
 }
 
 /// Sends a hello as a node of the same cluster, followed by these messages.
-fn say(node: &mut Node, cluster: Option<ClusterId>, conn: u64, who: &str, words: &[Bytes]) {
+fn send_after_hello(node: &mut Node, cluster: Option<ClusterId>, conn: u64, who: &str, frames: &[Bytes]) {
     let hello = forge::hello(&Mask {
         node: NodeId::new(who).expect("a good name"),
         cluster_name: "diskeyval".into(),
@@ -57,7 +57,7 @@ fn say(node: &mut Node, cluster: Option<ClusterId>, conn: u64, who: &str, words:
         configuration: NEWER,
         leader_priority: 0,
     });
-    for bytes in [hello, forge::confirm()].iter().chain(words) {
+    for bytes in [hello, forge::confirm()].iter().chain(frames) {
         node.inputs.push(Input::Received { conn: ConnId(conn), bytes: bytes.clone() });
     }
     node.settle();
@@ -73,7 +73,7 @@ fn a_leader_ignores_the_claims_of_a_provisional_peer() {
     let log = cluster.expect("it is founded");
     let last = EntryId::new(1_000, 1_000);
     let lies = [
-        word(Outgoing::LeaderMessage(
+        raft_frame(Outgoing::LeaderMessage(
             LeaderMessage::Heartbeat(Heartbeat {
                 term,
                 configuration: NEWER,
@@ -84,7 +84,7 @@ fn a_leader_ignores_the_claims_of_a_provisional_peer() {
             }),
             0,
         )),
-        word(Outgoing::LeaderMessage(
+        raft_frame(Outgoing::LeaderMessage(
             LeaderMessage::Append(Append {
                 term,
                 log,
@@ -94,19 +94,19 @@ fn a_leader_ignores_the_claims_of_a_provisional_peer() {
             }),
             0,
         )),
-        word(Outgoing::DurableMessage(DurableMessage::VoteRequest(VoteRequest {
+        raft_frame(Outgoing::DurableMessage(DurableMessage::VoteRequest(VoteRequest {
             term,
             pre: false,
             last,
             handed_over: true,
             configuration: NEWER,
         }))),
-        said(|out| wire::write_removed(out, Index(u64::MAX))),
+        encode(|out| wire::write_removed(out, Index(u64::MAX))),
         forge::goodbye(&CloseReason::Superseded.to_string()),
     ];
     for (conn, lie) in (1..).zip(&lies) {
         connect(&mut node, conn, "stranger");
-        say(&mut node, cluster, conn, "stranger", core::slice::from_ref(lie));
+        send_after_hello(&mut node, cluster, conn, "stranger", core::slice::from_ref(lie));
         assert_eq!((node.halted.clone(), node.engine.status().role), (None, RoleName::Leader), "{lie:x?}");
     }
     assert!(!node.events.contains(&Event::Removed));
@@ -128,33 +128,33 @@ fn a_goodbye_before_the_hello_cannot_replace_a_node() {
 
 #[test]
 fn a_damaged_node_accepts_a_reset_permission_of_a_provisional_peer_only_without_members() {
-    let mut former = Node::start(settings(&[]), Folder::default(), 1);
+    let mut previous = Node::start(settings(&[]), Folder::default(), 1);
     for _ in 0..9 {
-        former.set("k", 1).expect("it leads");
+        previous.set("k", 1).expect("it leads");
     }
-    let cluster = former.engine.status().cluster_id;
-    let mut folder = former.folder;
+    let cluster = previous.engine.status().cluster_id;
+    let mut folder = previous.folder;
     folder.files.get_mut(&FileName::Segment(1)).expect("a log")[3 * 4096 + 85] ^= 1;
     let mut node = Node::start(settings(&["n2", "n3"]), folder, 2);
     assert!(node.is_damaged());
-    let offer = word(Outgoing::LeaderMessage(LeaderMessage::Offer { term: Term(9) }, 0));
+    let permission = raft_frame(Outgoing::LeaderMessage(LeaderMessage::Offer { term: Term(9) }, 0));
     let has_begun = |node: &Node| node.events.iter().any(|event| matches!(event, Event::BegunAnew { .. }));
     // The known members may still link.
     connect(&mut node, 1, "stranger");
-    say(&mut node, cluster, 1, "stranger", core::slice::from_ref(&offer));
+    send_after_hello(&mut node, cluster, 1, "stranger", core::slice::from_ref(&permission));
     assert!(!has_begun(&node));
     connect(&mut node, 2, "n2");
-    say(&mut node, cluster, 2, "n2", &[]);
+    send_after_hello(&mut node, cluster, 2, "n2", &[]);
     node.advance(Duration::from_millis(1_500));
     connect(&mut node, 3, "stranger");
-    say(&mut node, cluster, 3, "stranger", core::slice::from_ref(&offer));
+    send_after_hello(&mut node, cluster, 3, "stranger", core::slice::from_ref(&permission));
     assert!(!has_begun(&node));
     // All known members may have been replaced.
     node.inputs.push(Input::Closed { conn: ConnId(2), why: CloseReason::Broken("gone".into()) });
     node.settle();
     node.advance(Duration::from_secs(2));
     connect(&mut node, 4, "stranger");
-    say(&mut node, cluster, 4, "stranger", core::slice::from_ref(&offer));
+    send_after_hello(&mut node, cluster, 4, "stranger", core::slice::from_ref(&permission));
     node.advance(Duration::from_millis(10));
     assert!(has_begun(&node));
 }

@@ -19,7 +19,7 @@ fn reported(times: &DiskTimes, millis: u64) -> Option<u128> {
     times.too_slow(at(millis), TIMEOUT, None).fsync.map(|took| took.as_millis())
 }
 
-/// Returns what is reported so long after fsyncs that took these times.
+/// Returns what is reported `idle` milliseconds after fsyncs that took these times.
 fn after(fsyncs: &[u64], idle: u64) -> Option<u128> {
     let (mut times, mut now) = (DiskTimes::default(), 0);
     for (op, took) in (1..).zip(fsyncs) {

@@ -191,7 +191,7 @@ fn an_observer_keeps_the_last_copy_beside_a_newly_founded_cluster() {
     assert_eq!(fleet.get(10, "k", Read::Linearizable), Some("served".into()));
 }
 
-/// Only the session of a member ends that of its former process.
+/// Only the session of a member ends the session of its previous process.
 #[test]
 fn a_restarted_member_of_a_full_cluster_never_writes_through_another_one() {
     let mut fleet = Fleet::of(0, true);

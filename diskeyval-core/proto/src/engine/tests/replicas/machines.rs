@@ -12,14 +12,15 @@ fn a_lowered_quota_names_its_replica_and_ends_with_it() {
     let all_see = |fleet: &Fleet, quota, is_named| {
         fleet.running().filter(|node| *node != 5).all(|node| {
             let status = fleet.engine(node).status();
-            let names =
-                problems(&status).iter().any(|one| one.text.contains("n05") && one.text.contains("memory"));
-            status.quota().is_some_and(|(least, _)| least == quota) && names == is_named
+            let names = problems(&status)
+                .iter()
+                .any(|problem| problem.text.contains("n05") && problem.text.contains("memory"));
+            status.quota().is_some_and(|(min_quota, _)| min_quota == quota) && names == is_named
         })
     };
     fleet.world.nodes[5].inbox.push(Input::Memory(short));
     fleet.until(|fleet| all_see(fleet, QUOTA / 8 * 5, true));
-    // This one first hears of the quota when it is already lowered.
+    // This replica first learns of the quota when it is already lowered.
     fleet.kill(4);
     fleet.run(4);
     fleet.until(|fleet| all_see(fleet, QUOTA / 8 * 5, true));
