@@ -2,7 +2,7 @@
 //! nodes that may have replaced them.
 
 use super::common::Common;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{Configuration, EntryId, Incarnation, Instant, NodeId};
 
 impl Common {
@@ -27,7 +27,8 @@ impl Common {
     /// Returns `true` if this node leads, or follows a leader with recent contact. A leader that was
     /// removed without noticing first loses its quorum.
     pub(super) fn has_living_leader(&self) -> bool {
-        let leads = self.leader.as_ref() == Some(&self.id) && !is(Mutant::LeaderHearsGuests);
+        let leads = self.leader.as_ref() == Some(&self.id);
+        mutate!(leads, LeaderHearsGuests => false);
         leads || self.follows_a_living_leader()
     }
 

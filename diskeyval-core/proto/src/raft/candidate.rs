@@ -91,26 +91,36 @@ impl Candidate {
         term: Term,
         pre: bool,
     ) -> Option<Transition> {
-        let (same_term, same_kind) = (term == self.term, pre == self.pre);
-        let is_current = same_term && same_kind;
-        let any_kind = same_term && (same_kind || !self.pre);
-        mutate!(is_current, PreGrantsCountAsVotes => any_kind, CountsGrantsOfOtherTerms => same_kind);
+        let is_current = term == self.term && pre == self.pre;
+        mutate!(is_current, PreGrantsCountAsVotes => term == self.term && (pre || !self.pre));
+        mutate!(is_current, CountsGrantsOfOtherTerms => pre == self.pre);
         let understands = *from == common.id || common.understands(from);
         mutate!(understands, OldPeersElect => true);
         if !is_current || !understands || !common.electorate().counts(from, incarnation) {
             return None;
         }
-        let twice = !self.granted.insert(from.clone()) && is(Mutant::CountsGrantTwice);
-        let configuration = common.electorate();
-        // The genesis admits the members that are linked, so those must be a majority. A member that links
-        // again is asked again.
-        let is_there = |id: &NodeId| match configuration {
-            Configuration::ByName(_) => *id == common.id || common.peers.links.contains_key(id),
-            Configuration::Seats(..) => true,
-        };
-        if !configuration.is_majority(usize::from(twice), |id| self.granted.contains(id) && is_there(id)) {
-            return None;
+        let on_victory = if self.pre { Transition::Campaign(false) } else { Transition::Lead };
+        if self.granted.contains(from) && is(Mutant::CountsGrantTwice) {
+            return common
+                .electorate()
+                .is_majority(1, |id| self.has_vote_of(common, id))
+                .then_some(on_victory);
         }
-        Some(if self.pre { Transition::Campaign(false) } else { Transition::Lead })
+        self.granted.insert(from.clone());
+        let has_majority = common.electorate().is_majority(0, |id| self.has_vote_of(common, id));
+        has_majority.then_some(on_victory)
+    }
+
+    /// Returns `true` if a voter has granted its vote, and that vote still counts.
+    fn has_vote_of(&self, common: &Common, voter: &NodeId) -> bool {
+        if !self.granted.contains(voter) {
+            return false;
+        }
+        match common.electorate() {
+            // The genesis admits the members that are linked, so they must be a majority. A member that links
+            // again is asked again.
+            Configuration::ByName(_) => *voter == common.id || common.peers.links.contains_key(voter),
+            Configuration::Seats(..) => true,
+        }
     }
 }

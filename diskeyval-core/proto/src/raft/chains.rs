@@ -35,9 +35,12 @@ impl Chains {
             self.0.push_back(next);
             return None;
         };
-        let is_its_chain = |last: &LastLink| match last.writer == next.writer {
-            true => last.link.chain == chain,
-            false => last.link.position == before && is(Mutant::LinkFollowsAnyWriter),
+        let is_its_chain = |last: &LastLink| {
+            if last.writer != next.writer && last.link.position == before && is(Mutant::LinkFollowsAnyWriter)
+            {
+                return true;
+            }
+            last.writer == next.writer && last.link.chain == chain
         };
         let last = self.0.iter_mut().rfind(|last| is_its_chain(last))?;
         (last.link.position == before).then(|| core::mem::replace(last, next).index)

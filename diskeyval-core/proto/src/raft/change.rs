@@ -123,7 +123,8 @@ impl Raft {
     pub(super) fn leave_if_removed(&mut self) {
         let Role::Leader(leader) = &mut self.role else { return };
         let Configuration::Seats(entry, members) = self.common.configuration() else { return };
-        let is_committed = entry.index <= self.common.commit || is(Mutant::LeavesBeforeCommit);
+        let is_committed = entry.index <= self.common.commit;
+        mutate!(is_committed, LeavesBeforeCommit => true);
         if members.is_joint() || !is_committed || self.common.is_voter() {
             return;
         }
@@ -179,8 +180,7 @@ impl Leader {
         }
         let is_ours = self.can_undo_change(common);
         let is_committed = entry.index <= common.commit;
-        let is_asked = || is_committed && self.change.is_some();
-        mutate!(is_committed, JointLeftEarly => true, JointNeverLeft => is_asked());
+        mutate!(is_committed, JointLeftEarly => true, JointNeverLeft => is_committed && self.change.is_some());
         if is_committed {
             let members = with_change(members, self.change.as_ref().map_or(&[], |pending| &pending.demoted));
             let last = self.append(common, Payload::Members(members));
@@ -202,15 +202,18 @@ impl Leader {
     /// committed.
     pub(super) fn can_undo_change(&self, common: &Common) -> bool {
         let Configuration::Seats(entry, members) = common.configuration() else { return false };
-        members.is_joint()
-            && entry.index > common.commit
-            && (entry.term == common.term || is(Mutant::ReturnsTooLate))
+        if !members.is_joint() || entry.index <= common.commit {
+            return false;
+        }
+        let is_of_own_term = entry.term == common.term;
+        mutate!(is_of_own_term, ReturnsTooLate => true);
+        is_of_own_term
     }
 
     /// Returns `true` if there was no contact with a majority of the incoming half for as long as the patience.
     fn has_lost_incoming(&self, common: &Common) -> bool {
         let last_contact = self.last_contact_with(common, common.configuration().halves().take(1));
-        last_contact.is_none_or(|last_contact| common.now.since(last_contact) >= common.patience.time)
+        common.has_timed_out(last_contact)
     }
 
     /// Returns the members after the next step of the requested change. The current members are committed.
@@ -366,7 +369,10 @@ impl Leader {
         next.seats = voters.iter().filter_map(|id| members.member(id).cloned()).collect();
         next.learners.retain(|seat| next.seats.iter().all(|voter| voter.id != seat.id));
         let comes = |seat: &&Seat| members.seat(&seat.id).is_none();
-        for seat in next.seats.iter().filter(comes).filter(|_| !is(Mutant::PromotesUnready)) {
+        for seat in next.seats.iter().filter(comes) {
+            if is(Mutant::PromotesUnready) {
+                continue;
+            }
             if !self.is_linked_in(seat) {
                 return Ok(Step::Wait(ReconfigureError::Unlinked(seat.id.clone())));
             }

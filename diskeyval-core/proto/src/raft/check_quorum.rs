@@ -1,7 +1,7 @@
 //! CheckQuorum: a leader steps down if it has no contact with a majority of the voters. Learners do not
 //! count.
 
-use crate::mutants::mutate;
+use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::quorum::reached;
@@ -51,11 +51,15 @@ impl Leader {
         // its office; see `change.rs`.
         let incoming = usize::from(self.can_undo_change(common));
         let last_contact = self.last_contact_with(common, common.configuration().halves().skip(incoming));
-        let lost =
-            last_contact.is_none_or(|last_contact| common.now.since(last_contact) >= common.patience.time);
-        let kept = |keeps: bool| if lost && keeps { Some(common.now) } else { last_contact };
-        let by_anybody = || kept(lost && self.hears_any_majority(common));
-        mutate!(last_contact, LearnersKeepQuorum => by_anybody(), NoCheckQuorum => kept(true));
+        if common.has_timed_out(last_contact) && is(Mutant::NoCheckQuorum) {
+            return Some(common.now);
+        }
+        if common.has_timed_out(last_contact)
+            && self.hears_any_majority(common)
+            && is(Mutant::LearnersKeepQuorum)
+        {
+            return Some(common.now);
+        }
         last_contact
     }
 

@@ -16,7 +16,7 @@
 
 use core::time::Duration;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::common::Common;
 #[cfg(any(test, feature = "inspect"))]
 use crate::raft::leader::Follower;
@@ -63,7 +63,9 @@ impl Leader {
             if news && is_awaited(common, peer, progress, self.commit_messages.awaited) {
                 // A read is answered in this turn, and the follower waits beyond it.
                 progress.awaited = progress.awaited.max(common.commit);
-                match progress.awaited_in_flight(common, peer).filter(|_| !is(Mutant::SlowFollowerWaits)) {
+                let in_flight = progress.awaited_in_flight(common, peer);
+                mutate!(in_flight, SlowFollowerWaits => None);
+                match in_flight {
                     Some(prev) if is_due => {
                         progress.told_commit = prev.index;
                         common.send_leader_message(peer, LeaderMessage::Append(header.after(prev)));
@@ -71,8 +73,8 @@ impl Leader {
                     prev => is_postponed |= prev.is_some(),
                 }
             }
-            let unclamped = news && is(Mutant::CommitNoticeUnclamped);
-            let commit = if unclamped { common.commit } else { common.commit.min(progress.matched) };
+            let commit = common.commit.min(progress.matched);
+            mutate!(commit, CommitNoticeUnclamped => if news { common.commit } else { commit });
             if commit <= progress.told_commit {
                 continue;
             }
@@ -86,8 +88,8 @@ impl Leader {
             }
         }
         let due_at = self.commit_messages.due_at.unwrap_or(common.now + PAUSE);
-        let is_kept = is_postponed && !is(Mutant::PostponedCommitForgotten);
-        self.commit_messages.due_at = is_kept.then_some(due_at);
+        mutate!(is_postponed, PostponedCommitForgotten => false);
+        self.commit_messages.due_at = is_postponed.then_some(due_at);
     }
 }
 

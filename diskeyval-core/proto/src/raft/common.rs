@@ -236,16 +236,16 @@ impl Common {
     /// Follows `leader`, or nobody, in a term that is not lower than the current one.
     pub(super) fn enter(&mut self, term: Term, leader: Option<NodeId>) {
         assert!(term >= self.term, "terms never go back");
+        if term == self.term
+            && leader.is_some()
+            && self.ballot.vote.is_some()
+            && is(Mutant::StepDownForgetsVote)
+        {
+            self.ballot.vote = None;
+        }
         if term > self.term {
-            self.term = term;
-            self.ballot.vote = None;
-            if self.storage() == StorageKind::Memory || !is(Mutant::TermNotStored) {
-                self.save_ballot();
-            }
-            // This acknowledgement was for the leader of an earlier term.
-            self.outbox.acknowledge.take_if(|_| !is(Mutant::AckOutlivesTerm));
-        } else if leader.is_some() && self.ballot.vote.is_some() && is(Mutant::StepDownForgetsVote) {
-            self.ballot.vote = None;
+            self.advance_term(term);
+            self.drop_outdated_ack();
         }
         if leader.is_none() && is(Mutant::TermEndsPromise) {
             self.election.leader_contact = None;
@@ -260,13 +260,32 @@ impl Common {
         self.rearm_election();
     }
 
+    /// Moves to a later term, in which this node has not voted, and stores that.
+    fn advance_term(&mut self, term: Term) {
+        self.term = term;
+        self.ballot.vote = None;
+        if self.storage() == StorageKind::Disk && is(Mutant::TermNotStored) {
+            return;
+        }
+        self.save_ballot();
+    }
+
+    /// Drops the pending acknowledgement, which was meant for the leader of an earlier term.
+    fn drop_outdated_ack(&mut self) {
+        if self.outbox.acknowledge.is_some() && is(Mutant::AckOutlivesTerm) {
+            return;
+        }
+        self.outbox.acknowledge = None;
+    }
+
     /// Stores the incarnation of a linked peer. If it has the node id of the leader but another
     /// incarnation, it is not the leader.
     pub(super) fn is_linked_to(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.peers.links.insert(peer.clone(), incarnation);
-        let is_another =
+        let replaces_leader =
             self.leader.as_ref() == Some(peer) && self.election.leader_incarnation != Some(incarnation);
-        if is_another && !is(Mutant::AnotherLifeLeads) {
+        mutate!(replaces_leader, AnotherLifeLeads => false);
+        if replaces_leader {
             self.leader = None;
         }
     }
@@ -282,9 +301,10 @@ impl Common {
     }
 
     fn save_ballot(&mut self) {
-        let (term, vote) = (self.term, &self.ballot.vote);
-        let stored = || vote.clone().filter(|_| !is(Mutant::VoteNotStored));
-        self.ballot.ballot_receipt = self.disk.store.record(|| Record::Ballot { term, vote: stored() });
+        let vote = self.ballot.vote.as_ref();
+        mutate!(vote, VoteNotStored => None);
+        self.ballot.ballot_receipt =
+            self.disk.store.record(|| Record::Ballot { term: self.term, vote: vote.cloned() });
     }
 
     /// Returns `true` if the current term and vote are durable.
@@ -306,8 +326,12 @@ impl Common {
         let (id, own) = (self.id.clone(), self.own);
         self.enter(self.term.next(), None);
         self.cast_vote(&id, own);
-        let receipt = self.awaited(&self.ballot.ballot_receipt, Mutant::OwnVoteBeforeDurable);
-        self.disk.gate.hold(receipt.promise(Claim::OwnVote(self.term)));
+        let claim = Claim::OwnVote(self.term);
+        if self.storage() == StorageKind::Disk && is(Mutant::OwnVoteBeforeDurable) {
+            self.hold_until(self.disk.store.opened(), claim);
+            return;
+        }
+        self.hold_until(self.ballot.ballot_receipt.clone(), claim);
     }
 
     /// Returns a new round number.
@@ -348,19 +372,21 @@ impl Common {
     pub(super) fn truncate_after(&mut self, index: Index) {
         assert!(index >= self.commit, "what is committed is never given up");
         self.forget_after(index);
-        if self.storage() == StorageKind::Memory || !is(Mutant::TruncationNotStored) {
-            self.disk.log_receipt = self.disk.store.record(|| Record::Truncate { behind: index });
-        }
         // A pending acknowledgement may include removed entries.
-        self.outbox.acknowledge = self.outbox.acknowledge.map(|acknowledge| acknowledge.min(index));
+        self.outbox.acknowledge = self.outbox.acknowledge.map(|matched| matched.min(index));
+        if self.storage() == StorageKind::Disk && is(Mutant::TruncationNotStored) {
+            return;
+        }
+        self.disk.log_receipt = self.disk.store.record(|| Record::Truncate { behind: index });
     }
 
     fn forget_after(&mut self, index: Index) {
         self.disk.recalled = self.disk.recalled.min(index);
         self.log.truncate_after(index);
-        self.known
-            .memberships
-            .retain(|(entry, _)| entry.index <= index || is(Mutant::ConfigurationOutlivesEntry));
+        if is(Mutant::ConfigurationOutlivesEntry) {
+            return;
+        }
+        self.known.memberships.retain(|(entry, _)| entry.index <= index);
         self.members_changed();
     }
 
@@ -382,7 +408,9 @@ impl Common {
     /// Replaces the log by a snapshot. The snapshot is durable, and newer than our commit index.
     pub(super) fn install(&mut self, base: Base) {
         let last = base.last;
-        assert!(last.index > self.commit || is(Mutant::OlderSnapshotTaken), "the state never goes back");
+        let is_newer = last.index > self.commit;
+        mutate!(is_newer, OlderSnapshotTaken => true);
+        assert!(is_newer, "the state never goes back");
         self.start_after(base);
         self.disk.log_receipt = self.disk.store.record(|| Record::Base { last });
         self.outbox.acknowledge = Some(last.index);
@@ -391,12 +419,12 @@ impl Common {
     /// Sets log, configuration and commit index to the end of a snapshot.
     fn start_after(&mut self, base: Base) {
         let Base { last, level, genesis, configuration, members } = base;
-        let members = if is(Mutant::MembersNotInSnapshot) { genesis.members.clone() } else { members };
-        let is_half = members.is_joint() && is(Mutant::JointNotInSnapshot);
-        let outgoing = if is_half { Vec::new() } else { members.outgoing.clone() };
-        let members = Membership { outgoing, ..members };
+        mutate!(members, MembersNotInSnapshot => genesis.members.clone());
         self.log.reset((last, level), genesis);
         self.known.memberships = alloc::vec![(configuration, members)];
+        if self.known.memberships[0].1.is_joint() && is(Mutant::JointNotInSnapshot) {
+            self.known.memberships[0].1.outgoing.clear();
+        }
         self.members_changed();
         self.commit = last.index;
         self.disk.recalled = last.index;
@@ -457,11 +485,7 @@ impl Common {
     pub(super) fn possible_configurations(&self) -> impl Iterator<Item = Configuration<'_>> {
         let is_settled = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit;
         let settled = self.known.memberships.iter().rposition(is_settled).unwrap_or(0);
-        let settled = if is(Mutant::LatestMembersAloneHear) {
-            self.known.memberships.len().saturating_sub(1)
-        } else {
-            settled
-        };
+        mutate!(settled, LatestMembersAloneHear => self.known.memberships.len().saturating_sub(1));
         let by_name = self.known.memberships.is_empty().then_some(Configuration::ByName(&self.known.initial));
         let seats = self.known.memberships[settled..].iter();
         seats.map(|(entry, members)| Configuration::Seats(*entry, members)).chain(by_name)
@@ -469,11 +493,13 @@ impl Common {
 
     /// Returns the configuration whose votes elect a leader.
     pub(super) fn electorate(&self) -> Configuration<'_> {
-        let is_late = |entry: &EntryId| entry.index > self.commit.max(Index(1)) && is(Mutant::MembersAtApply);
-        match self.known.memberships.iter().rev().find(|(entry, _)| !is_late(entry)) {
-            Some((entry, members)) => Configuration::Seats(*entry, members),
-            None => self.configuration(),
-        }
+        let electorate = self.configuration();
+        mutate!(electorate, MembersAtApply => {
+            let committed = self.commit.max(Index(1));
+            let applied = self.known.memberships.iter().rfind(|(entry, _)| entry.index <= committed);
+            applied.map_or(electorate, |(entry, members)| Configuration::Seats(*entry, members))
+        });
+        electorate
     }
 
     /// Sends a leader message. It need not wait for the disk.
@@ -483,19 +509,25 @@ impl Common {
 
     /// Sends a durable message once the current term and vote are durable.
     pub(super) fn send_after_ballot(&mut self, to: &NodeId, message: DurableMessage) {
-        let receipt = match message {
-            DurableMessage::VoteReply { granted: true, .. } => {
-                self.awaited(&self.ballot.ballot_receipt, Mutant::VoteBeforeDurable)
-            }
-            _ => self.ballot.ballot_receipt.clone(),
-        };
-        self.disk.gate.hold(receipt.promise(self.claim(to.clone(), message)));
+        let claim = self.claim(to.clone(), message);
+        if matches!(claim, Claim::ToPeer(_, _, DurableMessage::VoteReply { granted: true, .. }))
+            && self.storage() == StorageKind::Disk
+            && is(Mutant::VoteBeforeDurable)
+        {
+            self.hold_until(self.disk.store.opened(), claim);
+            return;
+        }
+        self.hold_until(self.ballot.ballot_receipt.clone(), claim);
     }
 
     /// Counts the leader's own entries once they are durable.
     pub(super) fn acknowledge_own_entries_when_durable(&mut self, last: Index) {
-        let receipt = self.awaited(&self.disk.log_receipt, Mutant::CountsOwnVolatile);
-        self.disk.gate.hold(receipt.promise(Claim::OwnEntries(self.term, last)));
+        let claim = Claim::OwnEntries(self.term, last);
+        if self.storage() == StorageKind::Disk && is(Mutant::CountsOwnVolatile) {
+            self.hold_until(self.disk.store.opened(), claim);
+            return;
+        }
+        self.hold_until(self.disk.log_receipt.clone(), claim);
     }
 
     /// Notes that our log equals the leader's up to this entry. One acknowledgement is sent at the end of
@@ -508,17 +540,20 @@ impl Common {
     /// acknowledges once it follows the leader of its term.
     pub(super) fn acknowledge_when_durable(&mut self) {
         let Some(leader) = self.leader.clone() else {
-            self.outbox.acknowledge.take_if(|_| is(Mutant::AckNeedsLeaderAtOnce));
+            if self.outbox.acknowledge.is_some() && is(Mutant::AckNeedsLeaderAtOnce) {
+                self.outbox.acknowledge = None;
+            }
             return;
         };
-        if let Some(matched) = self.outbox.acknowledge.take() {
-            let message = DurableMessage::Appended { term: self.term, matched };
-            // An acknowledgement without new entries still states that this node has entered the term, so
-            // term and vote must be durable, too.
-            let both = self.disk.log_receipt.and(&self.ballot.ballot_receipt);
-            let receipt = self.awaited(&both, Mutant::AckBeforeDurable);
-            self.disk.gate.hold(receipt.promise(self.claim(leader, message)));
+        let Some(matched) = self.outbox.acknowledge.take() else { return };
+        let claim = self.claim(leader, DurableMessage::Appended { term: self.term, matched });
+        if self.storage() == StorageKind::Disk && is(Mutant::AckBeforeDurable) {
+            self.hold_until(self.disk.store.opened(), claim);
+            return;
         }
+        // An acknowledgement without new entries still states that this node has entered the term, so term
+        // and vote must be durable, too.
+        self.hold_until(self.disk.log_receipt.and(&self.ballot.ballot_receipt), claim);
     }
 
     fn claim(&self, to: NodeId, message: DurableMessage) -> Claim {
@@ -528,17 +563,16 @@ impl Common {
 
     /// Returns `true` if another incarnation of the peer is linked now.
     pub(super) fn is_replaced(&self, peer: &NodeId, incarnation: Option<Incarnation>) -> bool {
-        let linked = self.peers.links.get(peer).copied();
-        linked.or(incarnation) != incarnation.or(linked) && !is(Mutant::VoteOutlivesLink)
+        let Some(linked) = self.peers.links.get(peer) else { return false };
+        let is_replaced = incarnation.is_some_and(|incarnation| incarnation != *linked);
+        mutate!(is_replaced, VoteOutlivesLink => false);
+        is_replaced
     }
 
-    /// Returns the receipt that a claim waits for. Only a mutant does not wait.
-    fn awaited(&self, write: &Receipt, hasty: Mutant) -> Receipt {
-        if self.storage() == StorageKind::Disk && is(hasty) {
-            self.disk.store.opened()
-        } else {
-            write.clone()
-        }
+    /// Holds a claim back until the write with this receipt is durable.
+    #[inline(always)]
+    fn hold_until(&mut self, receipt: Receipt, claim: Claim) {
+        self.disk.gate.hold(receipt.promise(claim));
     }
 
     /// Returns the proof for all writes that are durable now.
@@ -558,7 +592,9 @@ impl Common {
 
     /// Returns `true` if an entry of this size would take space that is reserved for the protocol.
     pub(super) fn needs_reserve(&self, size: usize) -> bool {
-        self.disk.store.needs_reserve(size) && !is(Mutant::FullUnnoticed)
+        let needs_reserve = self.disk.store.needs_reserve(size);
+        mutate!(needs_reserve, FullUnnoticed => false);
+        needs_reserve
     }
 
     pub(super) fn queued_bytes(&self) -> usize {
@@ -589,8 +625,11 @@ impl Common {
     fn recall(&mut self, mut recalled: Recalled, base: Option<Base>) -> Result<Recalled, String> {
         self.own = recalled.incarnation;
         self.members_changed();
-        (self.term, self.ballot.vote) = (recalled.term, recalled.vote.clone());
-        self.ballot.vote.take_if(|_| is(Mutant::BallotNotRecalled));
+        self.term = recalled.term;
+        self.ballot.vote = recalled.vote.clone();
+        if self.ballot.vote.is_some() && is(Mutant::BallotNotRecalled) {
+            self.ballot.vote = None;
+        }
         let entries = recalled.take_log(base.as_ref().map(|base| (base.last, base.genesis.cluster)))?;
         if let Some(base) = base {
             self.start_after(base);

@@ -2,17 +2,21 @@
 
 use super::common::Common;
 use crate::mutants::{Mutant, is, mutate};
-use crate::types::{Configuration, EntryId, Membership};
+use crate::types::{Configuration, EntryId};
 
 impl Common {
     /// Returns `true` if this node may start an election: it is a voter in its own configuration, or the
     /// log is empty and bootstrapping is allowed.
     pub(super) fn may_campaign(&self) -> bool {
         let configuration = self.configuration();
-        let learns = |members: &Membership| members.names(&self.id, self.own) && is(Mutant::LearnerCampaigns);
-        let is_voter = configuration.counts(&self.id, self.own)
-            || self.may_still_be_needed()
-            || matches!(configuration, Configuration::Seats(_, members) if learns(members));
+        if let Configuration::Seats(_, members) = configuration
+            && !self.is_voter()
+            && members.names(&self.id, self.own)
+            && is(Mutant::LearnerCampaigns)
+        {
+            return true;
+        }
+        let is_voter = configuration.counts(&self.id, self.own) || self.may_still_be_needed();
         is_voter && self.may_vote_by_name()
     }
 
@@ -37,7 +41,8 @@ impl Common {
     /// Returns `true` if this node may vote for a candidate with this configuration. A candidate with a genesis counts the
     /// vote only if its log admits this very process, and an admitted node may be needed before it has received an entry.
     pub(super) fn may_vote_with(&self, its_configuration: EntryId) -> bool {
-        let has_genesis = its_configuration != EntryId::default() && !is(Mutant::EmptyVoterAbstains);
+        let has_genesis = its_configuration != EntryId::default();
+        mutate!(has_genesis, EmptyVoterAbstains => false);
         has_genesis || self.may_vote_by_name()
     }
 }

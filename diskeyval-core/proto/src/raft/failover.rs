@@ -53,8 +53,9 @@ impl Common {
         self.election.leader_contact = Some(self.now);
         self.election.failover.is_released = false;
         let has_declared = self.peers.without_lease_reads.contains(leader);
-        let is_old = || self.peers.versions.get(leader).is_some_and(|version| *version < 4);
-        mutate!(has_declared, OldLeaderIsDeclared => has_declared || is_old());
+        mutate!(has_declared, OldLeaderIsDeclared => {
+            has_declared || self.peers.versions.get(leader).is_some_and(|version| *version < 4)
+        });
         if !has_declared {
             self.election.failover.promised_at = Some(self.now);
         }
@@ -102,7 +103,10 @@ impl Raft {
     /// Handles a link that the peer has closed without a goodbye, after [`Raft::link_down`].
     pub(crate) fn link_broke(&mut self, peer: &NodeId) {
         let common = &mut self.common;
-        if common.leader.as_ref() != Some(peer) || is(Mutant::NeverReleased) {
+        if common.leader.as_ref() != Some(peer) {
+            return;
+        }
+        if is(Mutant::NeverReleased) {
             return;
         }
         let promised_at = common.election.failover.promised_at;
@@ -118,7 +122,8 @@ impl Raft {
             let (before, all) =
                 others.fold((0, 1), |(before, all), id| (before + u32::from(common.rank(id) < own), all + 1));
             let turn = common.settings.heartbeat / TURNS_PER_HEARTBEAT;
-            let refused_at = common.election.failover.refused_at.filter(|_| !is(Mutant::LateVoterCompetes));
+            let refused_at = common.election.failover.refused_at;
+            mutate!(refused_at, LateVoterCompetes => None);
             let begin = refused_at.map_or(common.now, |at| common.now.max(at + common.pause_for_other()));
             self.turns = Some(Turns { next_at: begin + turn * before, period: turn * all, pre_vote: None });
         }

@@ -2,7 +2,7 @@
 //! contact.
 
 use super::{MAX_LEAP, Raft, Role, Transition};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{CloseReason, Entry, EntryId, Index, Term};
 
 /// An entry does not continue the committed part of the log.
@@ -15,7 +15,9 @@ impl Raft {
         if term.0 > self.common.term.0.saturating_add(MAX_LEAP) {
             return Err(CloseReason::Malformed);
         }
-        if term > self.common.term && !is(Mutant::ObserverKeepsItsTerm) {
+        let is_later = term > self.common.term;
+        mutate!(is_later, ObserverKeepsItsTerm => false);
+        if is_later {
             self.transition(Transition::Follow(term, None));
         }
         Ok(())
@@ -53,10 +55,11 @@ impl Raft {
             self.common.truncate_after(commit);
         }
         if is(Mutant::UnstoredFeed) {
-            self.common.place(entry)
-        } else {
-            self.common.push(entry)
-        };
+            self.common.place(entry);
+            self.common.raise_commit(index);
+            return Ok(());
+        }
+        self.common.push(entry);
         self.common.raise_commit(index);
         Ok(())
     }

@@ -146,8 +146,7 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         common.send_after_ballot(from, conflict);
         return;
     }
-    let longer = common.log.last().index > index && common.commit <= index;
-    if longer && is(Mutant::TruncatesOnOverlap) {
+    if common.log.last().index > index && common.commit <= index && is(Mutant::TruncatesOnOverlap) {
         common.truncate_after(index);
     }
     for entry in entries {

@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use super::leader::{Follower, Leader};
 use super::progress::Progress;
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{Index, Instant};
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -44,8 +44,12 @@ impl Leader {
     /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up from afar.
     pub(super) fn has_caught_up(&self, follower: &Follower) -> bool {
         let Progress { matched, lag, .. } = &follower.progress;
-        let keeps_up = || lag.is_short() && !is(Mutant::FarFollowerNeverCounts);
-        *matched >= self.first && (*matched >= self.committed_at_beat || keeps_up())
+        if *matched < self.first {
+            return false;
+        }
+        let has_caught_up = *matched >= self.committed_at_beat || lag.is_short();
+        mutate!(has_caught_up, FarFollowerNeverCounts => *matched >= self.committed_at_beat);
+        has_caught_up
     }
 
     /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds during a round, too.

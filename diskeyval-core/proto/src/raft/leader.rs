@@ -103,15 +103,7 @@ impl Leader {
             moved_at: common.now,
             lost_entries: SmallMap::new(),
         };
-        let opening = if common.log.is_bootstrapped() {
-            Payload::Noop
-        } else {
-            let known = common.log.genesis().cloned();
-            Payload::Genesis(known.unwrap_or_else(|| new_genesis(common)))
-        };
-        if !(common.log.is_bootstrapped() && is(Mutant::NoOpeningEntry)) {
-            leader.append(common, opening);
-        }
+        leader.append_first_entry(common);
         let links: Vec<_> =
             common.peers.links.iter().map(|(id, incarnation)| (id.clone(), *incarnation)).collect();
         for (peer, incarnation) in links {
@@ -123,6 +115,20 @@ impl Leader {
         }
         leader.beat(common);
         leader
+    }
+
+    /// Appends the first entry of this term: a no-op, or the genesis if the cluster is not bootstrapped yet.
+    fn append_first_entry(&mut self, common: &mut Common) {
+        if common.log.is_bootstrapped() && is(Mutant::NoOpeningEntry) {
+            return;
+        }
+        let payload = if common.log.is_bootstrapped() {
+            Payload::Noop
+        } else {
+            let genesis = common.log.genesis().cloned();
+            Payload::Genesis(genesis.unwrap_or_else(|| new_genesis(common)))
+        };
+        self.append(common, payload);
     }
 
     /// Stops leading. Requests that are not done end here.
@@ -143,19 +149,27 @@ impl Leader {
         if !configuration.has_name(peer) || is_lost || !common.understands(peer) {
             return;
         }
-        if let Some(former) = former.as_ref().filter(|former| former.progress.incarnation != incarnation) {
-            let last_contact = former.progress.last_contact.unwrap_or(self.began);
-            self.replaced_last_contact.insert(peer.clone(), last_contact);
+        let mut matched = Index(0);
+        // A new link alone does not show that the peer still follows this leader, so it is no contact.
+        let mut last_contact = None;
+        if let Some(Follower { progress: former, .. }) = former {
+            let is_same_incarnation = former.incarnation == incarnation;
+            if !is_same_incarnation {
+                self.replaced_last_contact.insert(peer.clone(), former.last_contact.unwrap_or(self.began));
+            }
+            mutate!(is_same_incarnation, MatchOutlivesLife => true);
+            if is_same_incarnation {
+                matched = former.matched;
+                last_contact = former.last_contact;
+            }
         }
-        let former = former
-            .filter(|former| former.progress.incarnation == incarnation || is(Mutant::MatchOutlivesLife));
-        let matched = former.as_ref().map_or(Index(0), |former| former.progress.matched);
         let mut progress = Progress::new(incarnation, matched, self.first);
-        if common.settings.has_observers && !is(Mutant::ObserverGetsLogAgain) {
+        progress.last_contact = last_contact;
+        let may_have_observed = common.settings.has_observers;
+        mutate!(may_have_observed, ObserverGetsLogAgain => false);
+        if may_have_observed {
             progress.probe_from(common.log.last().index);
         }
-        // A new link alone does not show that the peer still follows this leader.
-        progress.last_contact = former.and_then(|former| former.progress.last_contact);
         self.followers.insert(peer.clone(), Follower { linked: true, progress });
         self.preference_linked(common, peer);
     }
@@ -288,8 +302,8 @@ impl Leader {
             }
             let progress = &mut follower.progress;
             progress.asked_round = progress.asked_round.max(round);
-            let unclamped = common.commit > progress.matched && is(Mutant::HeartbeatCommitUnclamped);
-            let commit = if unclamped { common.commit } else { common.commit.min(progress.matched) };
+            let commit = common.commit.min(progress.matched);
+            mutate!(commit, HeartbeatCommitUnclamped => common.commit);
             progress.told_commit = progress.told_commit.max(commit);
             common.metrics.append_entries_sent += 1;
             let heartbeat = Heartbeat {
@@ -396,9 +410,9 @@ impl Leader {
             }
             DurableMessage::Conflict { probed, hint, .. } => {
                 let meeting = common.log.last_not_above(hint).index;
-                let named = hint.index.min(common.log.last().index);
-                if named > progress.matched && is(Mutant::NackAdvancesMatch) {
-                    progress.matched = named;
+                if hint.index.min(common.log.last().index) > progress.matched && is(Mutant::NackAdvancesMatch)
+                {
+                    progress.matched = hint.index.min(common.log.last().index);
                 }
                 if progress.conflicted(probed, meeting) {
                     common.metrics.append_entries_failed += 1;
@@ -497,11 +511,13 @@ impl Leader {
         let own = core::iter::once((&common.id, common.own, self.own_matched));
         let matched = self.each(|progress| progress.matched).chain(own);
         let held = reached(configuration.halves(), matched.clone());
-        let too_few =
-            |acts: bool| if acts { nearly_reached(configuration.halves(), matched.clone()) } else { held };
-        let is_out = || !configuration.counts(&common.id, common.own);
-        mutate!(held, CommitsWithOneTooFew => too_few(true), RemovedLeaderCounts => too_few(is_out()));
-        mutate!(held, LearnerCounts => too_few(configuration.has_learners()));
+        mutate!(held, CommitsWithOneTooFew => nearly_reached(configuration.halves(), matched.clone()));
+        mutate!(held, RemovedLeaderCounts => {
+            if common.is_voter() { held } else { nearly_reached(configuration.halves(), matched.clone()) }
+        });
+        mutate!(held, LearnerCounts => {
+            if configuration.has_learners() { nearly_reached(configuration.halves(), matched) } else { held }
+        });
         held
     }
 
@@ -532,9 +548,11 @@ impl Leader {
         let halves = || common.configuration().halves();
         let own = core::iter::once((&common.id, common.own, common.asked.last_round));
         let rounds = self.each(|progress| progress.confirmed_round).chain(own);
-        let (confirmed, current) = (reached(halves(), rounds.clone()), self.rounds.current());
-        let too_few = || if current.is_some() { nearly_reached(halves(), rounds.clone()) } else { confirmed };
-        mutate!(confirmed, ReadsWithOneTooFew => too_few(), NoReadRound => current.or(confirmed));
+        let confirmed = reached(halves(), rounds.clone());
+        mutate!(confirmed, NoReadRound => self.rounds.current().or(confirmed));
+        mutate!(confirmed, ReadsWithOneTooFew => {
+            if self.rounds.current().is_some() { nearly_reached(halves(), rounds) } else { confirmed }
+        });
         confirmed
     }
 
@@ -571,11 +589,14 @@ impl Leader {
         let asker = self.each(|_| ()).filter(|(id, ..)| *id == peer);
         let pair = asker.chain([(&common.id, common.own, ())]);
         let halves = || common.configuration().halves();
-        let is_majority = reached(halves(), pair.clone()).is_some()
-            || nearly_reached(halves(), pair).is_some()
-                && common.configuration().has_learners()
-                && is(Mutant::LearnersQuestionCounts);
-        is_majority && (self.is_established(common) || is(Mutant::QuestionBeforeOwnCommit))
+        let is_majority = reached(halves(), pair.clone()).is_some();
+        mutate!(is_majority, LearnersQuestionCounts => {
+            is_majority || (common.configuration().has_learners() && nearly_reached(halves(), pair).is_some())
+        });
+        if is_majority && !self.is_established(common) && is(Mutant::QuestionBeforeOwnCommit) {
+            return true;
+        }
+        is_majority && self.is_established(common)
     }
 
     fn replicate(&mut self, common: &mut Common) {
@@ -632,11 +653,11 @@ impl Leader {
 /// Returns the next append message for a follower, if one may be sent now, and the number of its entries.
 fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) -> Option<(Append, usize)> {
     let last = common.log.last().index;
-    let has_room = |bytes| bytes < common.settings.append_window || is(Mutant::AppendWindowIgnored);
+
     let from = match &progress.replication {
         Replication::Probe { asked: Some(_), .. } => return None,
         Replication::Probe { next, .. } => *next,
-        Replication::Stream { next, bytes, .. } if *next <= last && has_room(*bytes) => *next,
+        Replication::Stream { next, bytes, .. } if *next <= last && is_window_open(common, *bytes) => *next,
         Replication::Stream { .. } | Replication::Snapshot { .. } => return None,
     };
     let prev = Index(from.0 - 1);
@@ -645,9 +666,7 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
         return None;
     };
     let prev = EntryId { index: prev, term };
-    // The window limits the size of a batch, so that the memory for one peer is bounded.
-    let most = MAX_BATCH.min(common.settings.append_window);
-    let fitting = common.log.batch(from, if want_small_batches() { 0 } else { most });
+    let fitting = common.log.batch(from, max_batch_bytes(common));
     // Only membership entries count as more than one.
     let most =
         if common.has_members_from(from) { that_fit_a_batch(fitting.clone()) } else { MAX_BATCH_ENTRIES };
@@ -671,6 +690,23 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
     }
     progress.told_commit = progress.told_commit.max(header.commit.min(sent_up_to));
     Some((header.after(prev), entries))
+}
+
+/// Returns `true` if a follower with this many unacknowledged bytes may get another append.
+#[inline]
+fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
+    let is_open = in_flight_bytes < common.settings.append_window;
+    mutate!(is_open, AppendWindowIgnored => true);
+    is_open
+}
+
+/// Returns the size limit of one append. The window limits it, so that the memory for one peer is bounded.
+#[inline]
+fn max_batch_bytes(common: &Common) -> usize {
+    if want_small_batches() {
+        return 0;
+    }
+    MAX_BATCH.min(common.settings.append_window)
 }
 
 /// Creates the genesis of a new cluster. It admits this node and all nodes that are linked now.

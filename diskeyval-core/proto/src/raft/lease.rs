@@ -17,7 +17,7 @@
 use alloc::collections::VecDeque;
 use core::time::Duration;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::Instant;
 
 #[derive(Clone, Debug, Hash)]
@@ -61,22 +61,24 @@ impl Lease {
     /// Notes that a majority has confirmed all rounds up to this one.
     pub(super) fn confirmed(&mut self, round: u64, now: Instant) {
         while let Some((_, at)) = self.asked.pop_front_if(|(asked, _)| *asked <= round) {
-            let at = if is(Mutant::LeaseFromAnswers) { now } else { at };
+            mutate!(at, LeaseFromAnswers => now);
             self.since = self.since.max(Some(at));
         }
     }
 
     /// Ends the lease, because `TimeoutNow` is sent.
     pub(super) fn end(&mut self) {
-        if !is(Mutant::LeaseSurvivesTransfer) {
-            self.length = None;
+        if is(Mutant::LeaseSurvivesTransfer) {
+            return;
         }
+        self.length = None;
     }
 
     /// Returns the time before which no other node can lead.
     pub(super) fn until(&self) -> Option<Instant> {
         let until = self.since? + self.length?;
-        Some(if is(Mutant::LeaseWithoutEnd) { until + Duration::from_secs(3600) } else { until })
+        mutate!(until, LeaseWithoutEnd => until + Duration::from_secs(3600));
+        Some(until)
     }
 }
 

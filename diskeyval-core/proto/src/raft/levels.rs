@@ -13,7 +13,7 @@
 use alloc::vec::Vec;
 use core::fmt;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::{Raft, Role};
@@ -63,12 +63,12 @@ impl Common {
 impl Leader {
     /// Appends an entry of level 2 that changes nothing, if the cluster uses discovery and has none yet.
     pub(super) fn raise_level(&mut self, common: &mut Common) {
-        if common.settings.raises_level
+        let should_raise = common.settings.raises_level
             && common.log.level() == Level::One
             && self.may_append(common)
-            && self.check_level(common, Level::Two).is_ok()
-            && !is(Mutant::AdmitsAtLevelOne)
-        {
+            && self.check_level(common, Level::Two).is_ok();
+        mutate!(should_raise, AdmitsAtLevelOne => false);
+        if should_raise {
             // Only entries of level 2 advance the time.
             self.append(common, Payload::Tick(0));
         }
@@ -92,8 +92,7 @@ impl Leader {
             .is_majority(0, |id| *id == common.id || members.member(id).is_some_and(is_linked));
         let (mut old, mut unlinked) = (Vec::new(), Vec::new());
         for seat in members.members().filter(|seat| seat.id != common.id) {
-            let is_learner = members.learner(&seat.id).is_some();
-            if is_learner && is(Mutant::UpgradeWithoutLearner) {
+            if members.learner(&seat.id).is_some() && is(Mutant::UpgradeWithoutLearner) {
                 continue;
             }
             let was_linked = common.peers.versions.contains_key(&seat.id);

@@ -93,8 +93,8 @@ impl Log {
         if index == self.base.index {
             return Some(self.base.term);
         }
-        if index < self.base.index {
-            return is(Mutant::ReleasedIsTermZero).then_some(Term(0));
+        if index < self.base.index && is(Mutant::ReleasedIsTermZero) {
+            return Some(Term(0));
         }
         self.entries.get(self.place(index)?).map(|entry| entry.term)
     }
@@ -169,7 +169,8 @@ impl Log {
     /// snapshot's cluster.
     pub(crate) fn reset(&mut self, (base, level): (EntryId, Level), genesis: Genesis) {
         if self.last().index > base.index && is(Mutant::InstallKeepsLog) {
-            return self.pass_over(base);
+            self.pass_over(base);
+            return;
         }
         let total_taken_bytes = self.total_taken_bytes;
         *self = Log {
@@ -197,20 +198,22 @@ impl Log {
         if index > up_to {
             return None;
         }
-        let mut payload = self.fresh.pop_front()?;
+        let payload = self.fresh.pop_front()?;
         self.untaken_growth -= payload.most_growth();
         if self.fresh.is_empty() && self.fresh.capacity() > FRESH_ROOM {
             self.fresh.shrink_to(FRESH_ROOM);
         }
-        if matches!(payload, Payload::Write(_)) && up_to.0 > index.0 + 1 && is(Mutant::ApplySkips) {
-            payload = Payload::Noop;
-        }
+
         let size = self.place(index).and_then(|at| self.entries.get(at)).map_or(0, Stored::size);
-        if index == up_to || !is(Mutant::UncommittedBytesLeak) {
-            self.taken_bytes += size;
+        self.taken_bytes += size;
+        if index != up_to && is(Mutant::UncommittedBytesLeak) {
+            self.taken_bytes -= size;
         }
         self.total_taken_bytes += size as u64;
         self.taken = index;
+        if matches!(payload, Payload::Write(_)) && up_to.0 > index.0 + 1 && is(Mutant::ApplySkips) {
+            return Some((index, Payload::Noop));
+        }
         Some((index, payload))
     }
 

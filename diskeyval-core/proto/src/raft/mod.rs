@@ -117,8 +117,8 @@ impl Raft {
         self.common.rearm_election();
         // A node stores the term of a leader before it answers it, and perhaps before it stores any entry.
         let may_have_promised = self.common.term > Term(0);
-        let has_log = || self.common.log.last().index > Index(0);
-        mutate!(may_have_promised, PromiseLostWithEmptyLog => has_log(), PromiseLostByRestart => false);
+        mutate!(may_have_promised, PromiseLostWithEmptyLog => self.common.log.last().index > Index(0));
+        mutate!(may_have_promised, PromiseLostByRestart => false);
         if may_have_promised {
             // The node may have had contact with that leader just before the restart, and a lease of the leader
             // may rely on it.
@@ -149,36 +149,34 @@ impl Raft {
 
     /// Runs the timers that are due.
     pub(crate) fn tick(&mut self) {
-        let next = match &mut self.role {
-            Role::Follower | Role::Candidate(_) if self.common.now < self.common.election.election_at => {
-                self.take_turn()
-            }
-            Role::Follower | Role::Candidate(_)
-                if !self.common.ballot_is_durable() || self.common.disk_is_stalled() =>
-            {
-                // If the term increased again, no vote might ever become durable before its term is over.
-                self.common.election.election_at = self.common.now + self.common.settings.heartbeat;
-                self.turns = None;
-                None
-            }
-            Role::Follower | Role::Candidate(_) if is(Mutant::NoPreVote) => Some(Transition::Campaign(false)),
-            Role::Follower | Role::Candidate(_) => {
-                if self
-                    .common
-                    .leader
-                    .as_ref()
-                    .is_some_and(|leader| self.common.peers.links.contains_key(leader))
-                {
-                    self.common.note_lost_term();
-                }
-                Some(Transition::PreCampaign)
-            }
-            Role::Leader(leader) => {
-                leader.tick(&mut self.common);
-                None
-            }
+        if let Role::Leader(leader) = &mut self.role {
+            leader.tick(&mut self.common);
+            return;
+        }
+        let next = if self.common.now < self.common.election.election_at {
+            self.take_turn()
+        } else {
+            self.on_election_timeout()
         };
         self.follow_up(next);
+    }
+
+    /// Starts a pre-vote, or postpones it while the disk lags.
+    fn on_election_timeout(&mut self) -> Option<Transition> {
+        let common = &mut self.common;
+        if !common.ballot_is_durable() || common.disk_is_stalled() {
+            // If the term increased again, no vote might ever become durable before its term is over.
+            common.election.election_at = common.now + common.settings.heartbeat;
+            self.turns = None;
+            return None;
+        }
+        if is(Mutant::NoPreVote) {
+            return Some(Transition::Campaign(false));
+        }
+        if common.leader.as_ref().is_some_and(|leader| common.peers.links.contains_key(leader)) {
+            common.note_lost_term();
+        }
+        Some(Transition::PreCampaign)
     }
 
     /// Returns `true` if the election timer is not due, but would be without its fixed jitter.
@@ -299,10 +297,9 @@ impl Raft {
         let term = message.term();
         if term > self.common.term && !matches!(message, DurableMessage::VoteReply { granted: true, .. }) {
             // Only the term of a current or possible member may raise our term.
-            let named = self.common.configuration().has_name(from);
-            return Ok(
-                (named && !is(Mutant::IgnoresHigherTermInReply)).then_some(Transition::Follow(term, None))
-            );
+            let is_member = self.common.configuration().has_name(from);
+            mutate!(is_member, IgnoresHigherTermInReply => false);
+            return Ok(is_member.then_some(Transition::Follow(term, None)));
         }
         match (&mut self.role, message) {
             (Role::Candidate(candidate), DurableMessage::VoteReply { term, pre, granted: true }) => {
@@ -616,9 +613,13 @@ impl Raft {
 
     /// Returns the next committed entry that is not applied yet, unless it lies after `limit`.
     pub(crate) fn take_committed(&mut self, limit: Index) -> Option<(Index, Payload)> {
-        let last = self.common.log.last().index;
-        let ahead = self.is_leader() && last > self.common.commit && is(Mutant::AppliesBeforeCommit);
-        self.common.log.take_next(if ahead { last } else { self.common.commit.min(limit) })
+        if self.is_leader()
+            && self.common.log.last().index > self.common.commit
+            && is(Mutant::AppliesBeforeCommit)
+        {
+            return self.common.log.take_next(self.common.log.last().index);
+        }
+        self.common.log.take_next(self.common.commit.min(limit))
     }
 
     /// Returns the committed entries after the one that was taken last.

@@ -9,7 +9,7 @@
 
 use super::message::DurableMessage;
 use super::{Raft, Role};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{Instant, NodeId};
 
 /// No leader asks for this round, so a leader of any release takes its confirmation for contact alone.
@@ -20,8 +20,9 @@ impl Raft {
     pub(crate) fn note_traffic(&mut self, from: &NodeId) {
         let common = &mut self.common;
         let is_due = |contact: Option<Instant>| {
-            contact.is_some_and(|at| common.now.since(at) >= common.settings.heartbeat)
-                && !is(Mutant::TrafficIsNoContact)
+            let is_due = contact.is_some_and(|at| common.now.since(at) >= common.settings.heartbeat);
+            mutate!(is_due, TrafficIsNoContact => false);
+            is_due
         };
         match &mut self.role {
             Role::Follower

@@ -10,7 +10,7 @@
 
 use core::time::Duration;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::common::Common;
 use crate::raft::leader::{Follower, Leader};
 use crate::raft::progress::{Progress, Replication};
@@ -44,7 +44,9 @@ impl Pacing {
         if !(progress.is_spare && streams && now < self.until) {
             return false;
         }
-        now < *progress.held_until.get_or_insert(self.until) || is(Mutant::SpareFollowerStarves)
+        let is_held = now < *progress.held_until.get_or_insert(self.until);
+        mutate!(is_held, SpareFollowerStarves => true);
+        is_held
     }
 }
 

@@ -20,7 +20,7 @@ use core::time::Duration;
 
 use super::common::Common;
 use super::{Raft, Role};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::types::{Instant, Settings, Term, millis};
 
 const DELAYS: u32 = 3;
@@ -76,9 +76,10 @@ impl<T> Streak<T> {
 impl Patience {
     pub(super) fn new(settings: &Settings) -> Patience {
         let most = (settings.election_timeout * MOST_TIMEOUTS).min(settings.rpc_timeout);
-        let is_patient = settings.applies_later && is(Mutant::PatientWithoutDelays);
+        let time = settings.election_timeout;
+        mutate!(time, PatientWithoutDelays => if settings.applies_later { most } else { time });
         Patience {
-            time: if is_patient { most } else { settings.election_timeout },
+            time,
             most: settings.applies_later.then_some(most),
             halves_at: None,
             lost_quorum_at: None,
@@ -111,8 +112,13 @@ impl Common {
             let spread = timeout.max(patience / 2);
             self.prng.once_to_twice(spread) + patience.saturating_sub(spread)
         };
-        let drawn = if is(Mutant::NoJitter) { patience } else { drawn };
+        mutate!(drawn, NoJitter => patience);
         drawn + timeout * self.election_delay()
+    }
+
+    /// Returns `true` if there was no contact yet, or none within the adaptive timeout.
+    pub(super) fn has_timed_out(&self, last_contact: Option<Instant>) -> bool {
+        last_contact.is_none_or(|at| self.now.since(at) >= self.patience.time)
     }
 
     /// Returns when the disk will have finished nothing for too long.
@@ -122,14 +128,17 @@ impl Common {
 
     /// Returns `true` if that time has come. The node can promise nothing then.
     pub(super) fn disk_is_stalled(&self) -> bool {
-        self.disk_stalls_at().is_some_and(|at| self.now >= at) && !is(Mutant::StallUnnoticed)
+        let is_stalled = self.disk_stalls_at().is_some_and(|at| self.now >= at);
+        mutate!(is_stalled, StallUnnoticed => false);
+        is_stalled
     }
 
     /// Returns `true` if the leader may be sending a copy.
     #[inline]
     pub(super) fn is_beside_copy(&self) -> bool {
-        self.now < self.patience.copies_until && !is(Mutant::CopyTeachesNoPatience)
-            || is(Mutant::EverySilenceIsADelay)
+        let is_expected = self.now < self.patience.copies_until;
+        mutate!(is_expected, CopyTeachesNoPatience => false, EverySilenceIsADelay => true);
+        is_expected
     }
 
     /// Notes a contact with a leader.
@@ -209,7 +218,9 @@ impl Raft {
     pub(crate) fn hurry_election(&mut self) {
         let common = &mut self.common;
         let timeout = common.settings.election_timeout;
-        if common.patience.time > timeout && !is(Mutant::PatientWithAYieldingLeader) {
+        let is_patient = common.patience.time > timeout;
+        mutate!(is_patient, PatientWithAYieldingLeader => false);
+        if is_patient {
             let wait = common.prng.once_to_twice(timeout) + timeout * common.election_delay();
             common.election.election_at = common.election.election_at.min(common.now + wait);
         }
@@ -221,7 +232,9 @@ impl Raft {
         self.common.note_silence(heard_at);
         let Common { patience, now, .. } = &mut self.common;
         let away = patience.lost_quorum_at.take().map(|at| now.since(at));
-        if away.is_some() && away <= patience.most && !is(Mutant::FalseAlarmIsForgotten) {
+        let was_false_alarm = away.is_some() && away <= patience.most;
+        mutate!(was_false_alarm, FalseAlarmIsForgotten => false);
+        if was_false_alarm {
             self.note_delay(self.patience());
         }
     }
@@ -230,7 +243,9 @@ impl Raft {
     pub(crate) fn note_delay(&mut self, delay: Duration) {
         let Some(most) = self.common.patience.most.filter(|most| delay <= *most) else { return };
         let wanted = most.min(delay * DELAYS);
-        if wanted >= self.common.patience.time && !is(Mutant::NoPatience) {
+        let is_longest = wanted >= self.common.patience.time;
+        mutate!(is_longest, NoPatience => false);
+        if is_longest {
             self.set_patience(wanted);
         }
     }

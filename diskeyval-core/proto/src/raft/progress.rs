@@ -2,7 +2,7 @@
 
 use alloc::collections::VecDeque;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::lag::Lag;
 use crate::types::{EntryId, Incarnation, Index, Instant};
 
@@ -155,7 +155,9 @@ impl Progress {
                 // The follower may acknowledge late what it received on an earlier link.
                 *next = self.matched.next().max(*next);
                 while let Some(first) = in_flight.front().filter(|first| first.last <= matched) {
-                    *bytes -= if is(Mutant::InFlightBytesLeak) { 0 } else { first.bytes };
+                    let acknowledged_bytes = first.bytes;
+                    mutate!(acknowledged_bytes, InFlightBytesLeak => 0);
+                    *bytes -= acknowledged_bytes;
                     in_flight.pop_front();
                     // The next append had to wait for this one.
                     if let Some(next) = in_flight.front_mut() {
@@ -198,7 +200,7 @@ impl Progress {
             Replication::Stream { .. } => probed > self.matched,
             Replication::Snapshot { .. } => false,
         };
-        let current = current && !is(Mutant::ConflictIsIgnored);
+        mutate!(current, ConflictIsIgnored => false);
         if current {
             // The next attempt is below the rejected entry, but not below the known match.
             let below = Index(probed.0.saturating_sub(1));

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::NotNow;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{Index, Instant, NodeId};
 
 /// Reads wait at most so long for the answer to an earlier round or request, so that many share the next one. Where nodes are far
@@ -59,6 +59,15 @@ struct Round {
     requesters: Vec<Requester>,
 }
 
+impl Round {
+    /// Returns `true` if the confirmation of the round `number` also confirms this round.
+    fn is_confirmed_by(&self, number: u64) -> bool {
+        let is_confirmed = self.number <= number;
+        mutate!(is_confirmed, OldRoundConfirms => is_confirmed || (number > 0 && self.number == number + 1));
+        is_confirmed
+    }
+}
+
 /// The largest number of unanswered requests. Honest nodes have a few dozen open requests each, so only a faulty peer
 /// can reach this.
 pub(super) const MAX_REQUESTERS: usize = 1024;
@@ -69,10 +78,13 @@ impl Rounds {
         if self.waiting.len() + in_rounds >= MAX_REQUESTERS {
             return Err(NotNow);
         }
-        match self.open.back_mut() {
-            Some(round) if is(Mutant::JoinsRoundUnderWay) => round.requesters.push(requester),
-            Some(_) | None => self.waiting.push(requester),
+        if let Some(round) = self.open.back_mut()
+            && is(Mutant::JoinsRoundUnderWay)
+        {
+            round.requesters.push(requester);
+            return Ok(());
         }
+        self.waiting.push(requester);
         Ok(())
     }
 
@@ -108,9 +120,8 @@ impl Rounds {
 
     /// Handles the confirmation of all rounds up to this number by a majority.
     pub(super) fn confirmed(&mut self, number: u64) -> Vec<(Requester, Option<Index>)> {
-        let former = |round: &Round| number > 0 && round.number == number + 1 && is(Mutant::OldRoundConfirms);
         let mut answers = Vec::new();
-        while let Some(round) = self.open.pop_front_if(|round| round.number <= number || former(round)) {
+        while let Some(round) = self.open.pop_front_if(|round| round.is_confirmed_by(number)) {
             answers.extend(round.requesters.into_iter().map(|requester| (requester, Some(round.index))));
         }
         answers

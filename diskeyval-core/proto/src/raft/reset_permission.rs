@@ -9,7 +9,7 @@
 use alloc::vec::Vec;
 
 use super::{Outgoing, Raft, Role};
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::common::Common;
 use crate::raft::leader::{Follower, Leader};
 use crate::raft::message::{LeaderMessage, Received};
@@ -54,8 +54,12 @@ impl Leader {
             return;
         }
         let can_do_without = |peer: &&NodeId| {
-            members.member(peer).is_some()
-                && (self.holds_everything_without(common, peer) || is(Mutant::OffersWithoutMajority))
+            if members.member(peer).is_none() {
+                return false;
+            }
+            let is_dispensable = self.holds_everything_without(common, peer);
+            mutate!(is_dispensable, OffersWithoutMajority => true);
+            is_dispensable
         };
         let to: Vec<NodeId> = common.peers.damaged.iter().filter(can_do_without).cloned().collect();
         for peer in to {

@@ -9,7 +9,7 @@
 
 use alloc::vec::Vec;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::raft::common::Common;
 use crate::raft::leader::{Follower, Leader};
@@ -42,10 +42,9 @@ impl Common {
 
     /// Returns `true` if this node may have stored writes for which no majority has room.
     fn may_hold_rejected_writes(&self) -> bool {
-        !self.majority_has_room()
-            && !self.is_full()
-            && self.log.last().index > self.commit
-            && !is(Mutant::RejectedLogIsElected)
+        let may_hold = !self.majority_has_room() && !self.is_full() && self.log.last().index > self.commit;
+        mutate!(may_hold, RejectedLogIsElected => false);
+        may_hold
     }
 
     /// Returns by how many election timeouts this node delays its elections.
@@ -90,9 +89,8 @@ impl Leader {
                 (self.has_caught_up(follower), priority, follower.progress.matched)
             })
             .map(|(id, _)| id.clone());
-        if let Some(to) = successor
-            && !is(Mutant::FullLeaderStays)
-        {
+        mutate!(successor, FullLeaderStays => None);
+        if let Some(to) = successor {
             common.preference.tries(&to);
             self.begin_transfer(common, to, Vec::new());
         }

@@ -28,9 +28,8 @@ impl Leader {
             return;
         }
         let is_ready = self.is_established(common);
-        let is_early = || is_ready || common.log.is_bootstrapped();
-        let is_late = || is_ready || self.can_undo_change(common);
-        mutate!(is_ready, FillsSeatBeforeOwnCommit => is_early(), ReturnsTooLate => is_late());
+        mutate!(is_ready, FillsSeatBeforeOwnCommit => is_ready || common.log.is_bootstrapped());
+        mutate!(is_ready, ReturnsTooLate => is_ready || self.can_undo_change(common));
         if !is_ready {
             return;
         }
@@ -43,7 +42,9 @@ impl Leader {
             return;
         }
         let Configuration::Seats(entry, members) = common.configuration() else { return };
-        if entry.index > common.commit && !is(Mutant::FillsSeatOnUncommitted) {
+        let is_committed = entry.index <= common.commit;
+        mutate!(is_committed, FillsSeatOnUncommitted => true);
+        if !is_committed {
             return;
         }
         // A leader that is being removed only completes its own removal.
@@ -95,13 +96,16 @@ impl Leader {
 
     /// Returns the members with the seat of a silent incarnation emptied, if another one waits for it.
     fn with_emptied_seat(&self, common: &Common, members: &Membership) -> Option<Membership> {
-        let (id, next) = self.find_waiting(
+        let (id, _) = self.find_waiting(
             members.seats.iter(),
             |follower| self.has_caught_up(follower),
             |seat, next| self.is_replaceable(common, seat, next),
         )?;
-        let bound = Some(next).filter(|_| is(Mutant::SeatSwappedAtOnce));
-        Some(members.with(id, |seat| seat.bound = bound))
+        if is(Mutant::SeatSwappedAtOnce) {
+            let next = self.progress(id)?.incarnation;
+            return Some(members.with(id, |seat| seat.bound = Some(next)));
+        }
+        Some(members.with(id, |seat| seat.bound = None))
     }
 
     /// Returns the members with a linked learner admitted, if its seat is empty or the admitted incarnation

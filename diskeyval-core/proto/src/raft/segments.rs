@@ -67,11 +67,13 @@ impl<T: Default> Segments<T> {
             self.segments.pop_front().iter().for_each(|segment| prepare(segment));
             self.gone -= ROOM;
         }
+        if is(Mutant::ReleasedEntriesStay) {
+            return;
+        }
         // Elements can be large, so they do not wait for the rest of their segment.
         let first = self.segments.front_mut();
         if let Some(released) =
             first.and_then(|first| first.get_mut(self.gone.saturating_sub(count)..self.gone))
-            && !is(Mutant::ReleasedEntriesStay)
         {
             prepare(released);
             released.fill_with(T::default);

@@ -10,7 +10,7 @@
 
 use super::{Progress, Raft, Replication, Role, Transition};
 use crate::kv::Checkpoint;
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::raft::message::{DurableMessage, LeaderMessage, SnapshotChunk};
 use crate::types::{
     ClusterId, EntryId, Fault, Genesis, Incarnation, Index, Level, Membership, NodeId, StorageKind,
@@ -145,7 +145,8 @@ impl Raft {
     pub(crate) fn has_all_of(&mut self, last: EntryId) -> bool {
         let common = &mut self.common;
         let has_all = last.index <= common.commit || common.log.holds(last);
-        if !has_all || is(Mutant::OlderSnapshotTaken) {
+        mutate!(has_all, OlderSnapshotTaken => false);
+        if !has_all {
             return false;
         }
         common.acknowledge(last.index);
@@ -158,16 +159,19 @@ impl Raft {
         self.common.metrics.snapshots_installed += 1;
         self.common.install(base);
         // The candidate has requested votes for another log, and may be no voter in the new configuration.
-        if matches!(self.role, Role::Candidate(_)) && !is(Mutant::CandidateOutlivesSnapshot) {
+        let is_candidate = matches!(self.role, Role::Candidate(_));
+        mutate!(is_candidate, CandidateOutlivesSnapshot => false);
+        if is_candidate {
             self.transition(Transition::Follow(self.common.term, None));
-        }
-        // So has a released follower that takes its turns.
-        if !is(Mutant::TurnsOutliveSnapshot) {
-            self.turns = None;
         }
         if let Some(checkpoint) = checkpoint {
             self.common.checkpoints.note(checkpoint);
         }
+        if is(Mutant::TurnsOutliveSnapshot) {
+            return;
+        }
+        // A released follower (`failover.rs`) has requested its pre-votes for another log, too.
+        self.turns = None;
     }
 
     /// Stores an error that makes this node halt.

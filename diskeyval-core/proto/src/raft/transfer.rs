@@ -13,7 +13,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::mutate;
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::message::LeaderMessage;
@@ -186,8 +186,9 @@ impl Leader {
 
     pub(super) fn begin_transfer(&mut self, common: &mut Common, to: NodeId, requesters: Vec<Requester>) {
         common.metrics.transfers_started += 1;
-        let stable_time = if is(Mutant::HandOverForever) { 1 << 20 } else { 1 };
-        let give_up_at = common.now + common.settings.election_timeout * stable_time;
+        let timeout = common.settings.election_timeout;
+        mutate!(timeout, HandOverForever => timeout * (1 << 20));
+        let give_up_at = common.now + timeout;
         self.transfer = Some(Transfer { to, told: false, give_up_at, requesters });
     }
 
@@ -250,7 +251,8 @@ impl Leader {
             })
             .max_by_key(|(id, progress)| (common.preference.others.get(*id), progress.matched))
             .map(|(id, _)| id.clone());
-        if let Some(to) = preferred.filter(|_| !is(Mutant::PreferenceIgnored)) {
+        mutate!(preferred, PreferenceIgnored => None);
+        if let Some(to) = preferred {
             common.preference.tries(&to);
             self.begin_transfer(common, to, Vec::new());
         }
