@@ -8,6 +8,7 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::raft::Raft;
 use crate::raft::change::ReconfigureError;
+use crate::raft::configurations::KnownMembers;
 use crate::raft::failover::Failover;
 use crate::raft::log::Log;
 use crate::raft::message::{DurableMessage, LeaderMessage, Outgoing};
@@ -17,14 +18,13 @@ use crate::raft::settings::RaftSettings;
 use crate::raft::snapshot::{Base, SnapshotMessage};
 use crate::raft::state_hash::Checkpoints;
 use crate::raft::transfer::{Preference, TransferError};
-use crate::small::{SmallMap, SmallSet, SmallSort};
+use crate::small::{SmallMap, SmallSet};
 pub(super) use crate::store::Record;
 use crate::store::gate::{Durable, Gate, Receipt};
 use crate::store::{Opening, Recalled, Store};
 use crate::types::Instant;
 use crate::types::{
-    Address, Configuration, Entry, EntryId, Fault, Incarnation, Index, Membership, Metrics, NodeId, Payload,
-    Settings, StorageKind, Term,
+    Entry, EntryId, Fault, Incarnation, Index, Metrics, NodeId, Payload, Settings, StorageKind, Term,
 };
 
 #[derive(Clone, Debug, Hash)]
@@ -71,30 +71,6 @@ pub(super) struct LogStorage {
     pub(super) recalled: Index,
     store: Store,
     gate: Gate<Claim>,
-}
-
-/// The members of the cluster, according to the log and the options, and their addresses.
-#[derive(Clone, Debug, Hash)]
-pub(super) struct KnownMembers {
-    /// All configurations in the log, and the last one before its start. The last one is in force,
-    /// committed or not.
-    pub(super) memberships: Vec<(EntryId, Membership)>,
-    /// The initial members with this node. They count as long as the log is empty.
-    initial: Vec<NodeId>,
-    /// The addresses of the other initial members, from the options.
-    pub(super) listed: Vec<(NodeId, Address)>,
-    /// The addresses that the members report themselves, including this node.
-    pub(super) announced: SmallMap<NodeId, Address>,
-    pub(super) may_bootstrap: bool,
-    own_role: OwnRole,
-}
-
-/// The role of this node in the configuration that is in force. [`Common::members_changed`] updates it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-struct OwnRole {
-    is_voter: bool,
-    /// This node alone is a majority.
-    is_alone: bool,
 }
 
 /// When a follower or candidate starts an election.
@@ -167,10 +143,7 @@ pub(super) enum Claim {
 impl Common {
     pub(super) fn new(settings: &Settings, own: Incarnation, prng: Prng) -> Common {
         let store = Store::new(settings.storage, settings.election_timeout);
-        let mut initial: Vec<NodeId> = settings.peers.iter().map(|(id, _)| id.clone()).collect();
-        // With discovery, nobody votes by name.
-        initial.extend(settings.discovery.is_none().then(|| settings.node_id.clone()));
-        initial.small_sort();
+
         let mut common = Common {
             id: settings.node_id.clone(),
             own,
@@ -186,18 +159,7 @@ impl Common {
                 store,
                 gate: Gate::default(),
             },
-            known: KnownMembers {
-                memberships: Vec::new(),
-                initial,
-                listed: settings.peers.clone(),
-                announced: settings
-                    .announced
-                    .iter()
-                    .map(|own| (settings.node_id.clone(), own.clone()))
-                    .collect(),
-                may_bootstrap: false,
-                own_role: OwnRole::default(),
-            },
+            known: KnownMembers::new(settings),
             commit: Index(0),
             leader: None,
             election: ElectionTimer {
@@ -399,12 +361,6 @@ impl Common {
         self.known.memberships.drain(..before.saturating_sub(1));
     }
 
-    /// Returns the entry of the configuration that is in force at an index.
-    pub(super) fn configuration_at(&self, index: Index) -> Option<EntryId> {
-        let before = self.known.memberships.iter().rev().map(|(entry, _)| *entry);
-        before.into_iter().find(|entry| entry.index <= index)
-    }
-
     /// Replaces the log by a snapshot. The snapshot is durable, and newer than our commit index.
     pub(super) fn install(&mut self, base: Base) {
         let last = base.last;
@@ -439,67 +395,6 @@ impl Common {
     /// genesis, or the genesis is known to be committed.
     pub(super) fn is_bootstrapped(&self) -> bool {
         self.log.is_bootstrapped() || self.commit > Index(0)
-    }
-
-    /// Returns `true` if the log holds a membership entry at or after an index.
-    pub(super) fn has_members_from(&self, index: Index) -> bool {
-        self.known.memberships.last().is_some_and(|(entry, _)| entry.index >= index)
-    }
-
-    fn members_changed(&mut self) {
-        self.known.own_role = self.compute_own_role();
-    }
-
-    fn compute_own_role(&self) -> OwnRole {
-        let configuration = self.configuration();
-        OwnRole {
-            is_voter: configuration.counts(&self.id, self.own),
-            is_alone: configuration.is_majority(0, |id| *id == self.id),
-        }
-    }
-
-    /// Returns `true` if this node alone is a majority.
-    pub(super) fn is_alone(&self) -> bool {
-        self.own_role().is_alone
-    }
-
-    fn own_role(&self) -> OwnRole {
-        debug_assert_eq!(self.known.own_role, self.compute_own_role(), "the members have changed unnoticed");
-        self.known.own_role
-    }
-
-    /// Returns `true` if this node is admitted as a voter, by the configuration in force.
-    pub(super) fn is_voter(&self) -> bool {
-        self.own_role().is_voter
-    }
-
-    pub(super) fn configuration(&self) -> Configuration<'_> {
-        match self.known.memberships.last() {
-            Some((entry, members)) => Configuration::Seats(*entry, members),
-            None => Configuration::ByName(&self.known.initial),
-        }
-    }
-
-    /// Returns the latest configuration that is known to be committed, and all later ones, since a leader
-    /// may truncate any of those.
-    pub(super) fn possible_configurations(&self) -> impl Iterator<Item = Configuration<'_>> {
-        let is_settled = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit;
-        let settled = self.known.memberships.iter().rposition(is_settled).unwrap_or(0);
-        mutate!(settled, LatestMembersAloneHear => self.known.memberships.len().saturating_sub(1));
-        let by_name = self.known.memberships.is_empty().then_some(Configuration::ByName(&self.known.initial));
-        let seats = self.known.memberships[settled..].iter();
-        seats.map(|(entry, members)| Configuration::Seats(*entry, members)).chain(by_name)
-    }
-
-    /// Returns the configuration whose votes elect a leader.
-    pub(super) fn electorate(&self) -> Configuration<'_> {
-        let electorate = self.configuration();
-        mutate!(electorate, MembersAtApply => {
-            let committed = self.commit.max(Index(1));
-            let applied = self.known.memberships.iter().rfind(|(entry, _)| entry.index <= committed);
-            applied.map_or(electorate, |(entry, members)| Configuration::Seats(*entry, members))
-        });
-        electorate
     }
 
     /// Sends a leader message. It need not wait for the disk.

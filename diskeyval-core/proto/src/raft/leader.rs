@@ -5,28 +5,27 @@
 
 use alloc::vec::Vec;
 
-use crate::mutants::{Mutant, is, mutate, want_small_batches};
-use crate::raft::NotNow;
+use crate::mutants::{Mutant, is, mutate};
+
 use crate::raft::chains::Chains;
 use crate::raft::change::PendingChange;
 use crate::raft::check_quorum::KnownQuorum;
-use crate::raft::commit_message::{CommitMessages, is_awaited};
+use crate::raft::commit_message::CommitMessages;
 use crate::raft::common::Common;
 use crate::raft::lease::Lease;
-use crate::raft::message::{Append, AppendHeader, DurableMessage, Heartbeat, LeaderMessage, Outgoing};
+use crate::raft::message::{DurableMessage, Heartbeat, LeaderMessage};
 use crate::raft::narrow_links::RECEIVING;
 use crate::raft::pacing::Pacing;
-use crate::raft::progress::{InFlight, Progress, Replication};
+use crate::raft::progress::{Progress, Replication};
 use crate::raft::quorum::{nearly_reached, reached};
-use crate::raft::read_index::{Requester, Rounds};
+use crate::raft::read_index::Rounds;
 use crate::raft::snapshot::SnapshotMessage;
 use crate::raft::state_hash::Comparison;
 use crate::raft::transfer::{Transfer, TransferError};
 use crate::small::SmallMap;
-use crate::types::entry::{MAX_BATCH_ENTRIES, that_fit_a_batch};
 use crate::types::{
     CloseReason, ClusterId, Configuration, Deadline, Entry, EntryId, Genesis, Incarnation, Index, Instant,
-    MAX_BATCH, Membership, NodeId, Payload, Seat, Timer, earlier,
+    Membership, NodeId, Payload, Seat, Timer,
 };
 
 #[derive(Clone, Debug, Hash)]
@@ -292,7 +291,7 @@ impl Leader {
         self.permit_resets(common);
     }
 
-    fn ask_round(&mut self, common: &mut Common, round: u64) {
+    pub(super) fn ask_round(&mut self, common: &mut Common, round: u64) {
         self.lease.asked(round, common.now);
         let configuration = common.configuration().entry();
         for (peer, follower) in &mut self.followers {
@@ -521,114 +520,6 @@ impl Leader {
         held
     }
 
-    fn confirm_reads(&mut self, common: &mut Common) {
-        if self.rounds.is_idle() && !self.lease.awaits_confirmation() {
-            return;
-        }
-        let is_established = self.is_established(common);
-        mutate!(is_established, ReadBeforeOwnCommit => is_established || self.rounds.is_due(common.now));
-        if !is_established {
-            return;
-        }
-        if self.rounds.is_due(common.now) {
-            let round = common.next_round();
-            common.metrics.read_rounds += 1;
-            self.rounds.begin(round, common.commit, common.now);
-            self.ask_round(common, round);
-        }
-        if let Some(round) = self.confirmed_round(common) {
-            self.lease.confirmed(round, common.now);
-            let answers = self.rounds.confirmed(round);
-            common.asked.reads.extend(answers);
-        }
-    }
-
-    /// Returns the last round that a majority has confirmed.
-    fn confirmed_round(&self, common: &Common) -> Option<u64> {
-        let halves = || common.configuration().halves();
-        let own = core::iter::once((&common.id, common.own, common.asked.last_round));
-        let rounds = self.each(|progress| progress.confirmed_round).chain(own);
-        let confirmed = reached(halves(), rounds.clone());
-        mutate!(confirmed, NoReadRound => self.rounds.current().or(confirmed));
-        mutate!(confirmed, ReadsWithOneTooFew => {
-            if self.rounds.current().is_some() { nearly_reached(halves(), rounds) } else { confirmed }
-        });
-        confirmed
-    }
-
-    /// Returns the time before which no other node can lead.
-    pub(super) fn lease_until(&self, common: &Common) -> Option<Instant> {
-        // An outgoing leader is no voter of the new configuration, whose members may elect another leader
-        // in spite of the lease.
-        self.lease.until().filter(|_| common.is_voter() && self.is_established(common))
-    }
-
-    /// Requests a read index. With a valid lease, the answer is immediate.
-    pub(super) fn ask_read(
-        &mut self,
-        common: &mut Common,
-        requester: Requester,
-        by_lease: bool,
-    ) -> Result<(), NotNow> {
-        if by_lease && self.lease_until(common).is_some_and(|until| common.now < until) {
-            common.metrics.lease_reads += 1;
-            common.asked.reads.push((requester, Some(common.commit)));
-            return Ok(());
-        }
-        if common.asked.reads.len() < super::read_index::MAX_REQUESTERS
-            && matches!(&requester, Requester::Peer(peer, _) if self.is_confirmed_by(common, peer))
-        {
-            common.asked.reads.push((requester, Some(common.commit)));
-            return Ok(());
-        }
-        self.rounds.ask(requester)
-    }
-
-    /// Returns `true` if the question of a peer makes a round needless (`read_index.rs`).
-    fn is_confirmed_by(&self, common: &Common, peer: &NodeId) -> bool {
-        let asker = self.each(|_| ()).filter(|(id, ..)| *id == peer);
-        let pair = asker.chain([(&common.id, common.own, ())]);
-        let halves = || common.configuration().halves();
-        let is_majority = reached(halves(), pair.clone()).is_some();
-        mutate!(is_majority, LearnersQuestionCounts => {
-            is_majority || (common.configuration().has_learners() && nearly_reached(halves(), pair).is_some())
-        });
-        if is_majority && !self.is_established(common) && is(Mutant::QuestionBeforeOwnCommit) {
-            return true;
-        }
-        is_majority && self.is_established(common)
-    }
-
-    fn replicate(&mut self, common: &mut Common) {
-        let configuration = common.configuration().entry();
-        let log = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
-        let last = common.log.last().index;
-        self.pacing.due_at = None;
-        let header = AppendHeader { term: common.term, log, configuration, commit: common.commit };
-        for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
-            let progress = &mut follower.progress;
-            if progress.was_sent(last) {
-                continue;
-            }
-            if self.pacing.holds(progress, last, common.now)
-                && self.transfer.is_none()
-                && !is_awaited(common, peer, progress, self.commit_messages.awaited)
-            {
-                self.pacing.due_at =
-                    earlier(self.pacing.due_at, progress.held_until.filter(|at| *at > common.now));
-                continue;
-            }
-            while let Some((append, entries)) = next_append(progress, common, &header) {
-                common.metrics.append_entries_sent += 1;
-                common.send(peer.clone(), Outgoing::LeaderMessage(LeaderMessage::Append(append), entries));
-            }
-            if progress.was_sent(last) {
-                progress.held_until = None;
-            }
-        }
-        self.send_commit_messages(common, &header);
-    }
-
     /// Returns the linked followers that need a snapshot, and the last entry of the one that is being sent
     /// (zero: none yet).
     pub(super) fn lagging(&self) -> impl Iterator<Item = (&NodeId, Incarnation, EntryId)> {
@@ -648,65 +539,6 @@ impl Leader {
             *last = entry;
         }
     }
-}
-
-/// Returns the next append message for a follower, if one may be sent now, and the number of its entries.
-fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) -> Option<(Append, usize)> {
-    let last = common.log.last().index;
-
-    let from = match &progress.replication {
-        Replication::Probe { asked: Some(_), .. } => return None,
-        Replication::Probe { next, .. } => *next,
-        Replication::Stream { next, bytes, .. } if *next <= last && is_window_open(common, *bytes) => *next,
-        Replication::Stream { .. } | Replication::Snapshot { .. } => return None,
-    };
-    let prev = Index(from.0 - 1);
-    let Some(term) = common.log.term(prev) else {
-        progress.replication = Replication::Snapshot { last: EntryId::default() };
-        return None;
-    };
-    let prev = EntryId { index: prev, term };
-    let fitting = common.log.batch(from, max_batch_bytes(common));
-    // Only membership entries count as more than one.
-    let most =
-        if common.has_members_from(from) { that_fit_a_batch(fitting.clone()) } else { MAX_BATCH_ENTRIES };
-    let (entries, size) =
-        fitting.take(most).fold((0, 0), |(entries, size), entry| (entries + 1, size + entry.len()));
-    if entries == 0 && from <= last {
-        // Entries that were compacted cannot be sent.
-        return None;
-    }
-    let sent_up_to = Index(prev.index.0 + entries as u64);
-    let sent = progress.sent(common.now);
-    let sent = InFlight { sent, last: sent_up_to, bytes: size };
-    match &mut progress.replication {
-        Replication::Probe { asked, .. } => *asked = Some(sent),
-        Replication::Stream { next, in_flight, bytes } => {
-            in_flight.push_back(sent);
-            *bytes += size;
-            *next = sent_up_to.next();
-        }
-        Replication::Snapshot { .. } => {}
-    }
-    progress.told_commit = progress.told_commit.max(header.commit.min(sent_up_to));
-    Some((header.after(prev), entries))
-}
-
-/// Returns `true` if a follower with this many unacknowledged bytes may get another append.
-#[inline]
-fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
-    let is_open = in_flight_bytes < common.settings.append_window;
-    mutate!(is_open, AppendWindowIgnored => true);
-    is_open
-}
-
-/// Returns the size limit of one append. The window limits it, so that the memory for one peer is bounded.
-#[inline]
-fn max_batch_bytes(common: &Common) -> usize {
-    if want_small_batches() {
-        return 0;
-    }
-    MAX_BATCH.min(common.settings.append_window)
 }
 
 /// Creates the genesis of a new cluster. It admits this node and all nodes that are linked now.

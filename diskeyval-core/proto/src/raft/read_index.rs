@@ -14,6 +14,9 @@ use core::time::Duration;
 
 use super::NotNow;
 use crate::mutants::{Mutant, is, mutate};
+use crate::raft::common::Common;
+use crate::raft::leader::Leader;
+use crate::raft::quorum::{nearly_reached, reached};
 use crate::types::{Index, Instant, NodeId};
 
 /// Reads wait at most so long for the answer to an earlier round or request, so that many share the next one. Where nodes are far
@@ -131,5 +134,85 @@ impl Rounds {
     pub(super) fn give_up(&mut self) -> Vec<(Requester, Option<Index>)> {
         let requesters = self.open.drain(..).flat_map(|round| round.requesters);
         requesters.chain(self.waiting.drain(..)).map(|requester| (requester, None)).collect()
+    }
+}
+
+impl Leader {
+    pub(super) fn confirm_reads(&mut self, common: &mut Common) {
+        if self.rounds.is_idle() && !self.lease.awaits_confirmation() {
+            return;
+        }
+        let is_established = self.is_established(common);
+        mutate!(is_established, ReadBeforeOwnCommit => is_established || self.rounds.is_due(common.now));
+        if !is_established {
+            return;
+        }
+        if self.rounds.is_due(common.now) {
+            let round = common.next_round();
+            common.metrics.read_rounds += 1;
+            self.rounds.begin(round, common.commit, common.now);
+            self.ask_round(common, round);
+        }
+        if let Some(round) = self.confirmed_round(common) {
+            self.lease.confirmed(round, common.now);
+            let answers = self.rounds.confirmed(round);
+            common.asked.reads.extend(answers);
+        }
+    }
+
+    /// Returns the last round that a majority has confirmed.
+    fn confirmed_round(&self, common: &Common) -> Option<u64> {
+        let halves = || common.configuration().halves();
+        let own = core::iter::once((&common.id, common.own, common.asked.last_round));
+        let rounds = self.each(|progress| progress.confirmed_round).chain(own);
+        let confirmed = reached(halves(), rounds.clone());
+        mutate!(confirmed, NoReadRound => self.rounds.current().or(confirmed));
+        mutate!(confirmed, ReadsWithOneTooFew => {
+            if self.rounds.current().is_some() { nearly_reached(halves(), rounds) } else { confirmed }
+        });
+        confirmed
+    }
+
+    /// Returns the time before which no other node can lead.
+    pub(super) fn lease_until(&self, common: &Common) -> Option<Instant> {
+        // An outgoing leader is no voter of the new configuration, whose members may elect another leader
+        // in spite of the lease.
+        self.lease.until().filter(|_| common.is_voter() && self.is_established(common))
+    }
+
+    /// Requests a read index. With a valid lease, the answer is immediate.
+    pub(super) fn ask_read(
+        &mut self,
+        common: &mut Common,
+        requester: Requester,
+        by_lease: bool,
+    ) -> Result<(), NotNow> {
+        if by_lease && self.lease_until(common).is_some_and(|until| common.now < until) {
+            common.metrics.lease_reads += 1;
+            common.asked.reads.push((requester, Some(common.commit)));
+            return Ok(());
+        }
+        if common.asked.reads.len() < MAX_REQUESTERS
+            && matches!(&requester, Requester::Peer(peer, _) if self.is_confirmed_by(common, peer))
+        {
+            common.asked.reads.push((requester, Some(common.commit)));
+            return Ok(());
+        }
+        self.rounds.ask(requester)
+    }
+
+    /// Returns `true` if the question of a peer makes a round needless (rule 4).
+    fn is_confirmed_by(&self, common: &Common, peer: &NodeId) -> bool {
+        let asker = self.each(|_| ()).filter(|(id, ..)| *id == peer);
+        let pair = asker.chain([(&common.id, common.own, ())]);
+        let halves = || common.configuration().halves();
+        let is_majority = reached(halves(), pair.clone()).is_some();
+        mutate!(is_majority, LearnersQuestionCounts => {
+            is_majority || (common.configuration().has_learners() && nearly_reached(halves(), pair).is_some())
+        });
+        if is_majority && !self.is_established(common) && is(Mutant::QuestionBeforeOwnCommit) {
+            return true;
+        }
+        is_majority && self.is_established(common)
     }
 }

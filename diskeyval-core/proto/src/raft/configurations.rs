@@ -1,0 +1,120 @@
+//! The configurations in the log, and the role of this node in the one that is in force.
+//!
+//! A configuration is in force as soon as its entry is in the log, committed or not (dissertation, 4.1).
+
+use alloc::vec::Vec;
+
+use crate::mutants::mutate;
+use crate::raft::common::Common;
+use crate::small::{SmallMap, SmallSort};
+use crate::types::{Address, Configuration, EntryId, Index, Membership, NodeId, Settings};
+
+/// The members of the cluster, according to the log and the options, and their addresses.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct KnownMembers {
+    /// All configurations in the log, and the last one before its start. The last one is in force,
+    /// committed or not.
+    pub(super) memberships: Vec<(EntryId, Membership)>,
+    /// The initial members with this node. They count as long as the log is empty.
+    initial: Vec<NodeId>,
+    /// The addresses of the other initial members, from the options.
+    pub(super) listed: Vec<(NodeId, Address)>,
+    /// The addresses that the members report themselves, including this node.
+    pub(super) announced: SmallMap<NodeId, Address>,
+    pub(super) may_bootstrap: bool,
+    own_role: OwnRole,
+}
+
+/// The role of this node in the configuration that is in force. [`Common::members_changed`] updates it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+struct OwnRole {
+    is_voter: bool,
+    /// This node alone is a majority.
+    is_alone: bool,
+}
+
+impl KnownMembers {
+    pub(super) fn new(settings: &Settings) -> KnownMembers {
+        let mut initial: Vec<NodeId> = settings.peers.iter().map(|(id, _)| id.clone()).collect();
+        // With discovery, nobody votes by name.
+        initial.extend(settings.discovery.is_none().then(|| settings.node_id.clone()));
+        initial.small_sort();
+        KnownMembers {
+            memberships: Vec::new(),
+            initial,
+            listed: settings.peers.clone(),
+            announced: settings.announced.iter().map(|own| (settings.node_id.clone(), own.clone())).collect(),
+            may_bootstrap: false,
+            own_role: OwnRole::default(),
+        }
+    }
+}
+
+impl Common {
+    /// Returns the entry of the configuration that is in force at an index.
+    pub(super) fn configuration_at(&self, index: Index) -> Option<EntryId> {
+        let before = self.known.memberships.iter().rev().map(|(entry, _)| *entry);
+        before.into_iter().find(|entry| entry.index <= index)
+    }
+
+    /// Returns `true` if the log holds a membership entry at or after an index.
+    pub(super) fn has_members_from(&self, index: Index) -> bool {
+        self.known.memberships.last().is_some_and(|(entry, _)| entry.index >= index)
+    }
+
+    pub(super) fn members_changed(&mut self) {
+        self.known.own_role = self.compute_own_role();
+    }
+
+    fn compute_own_role(&self) -> OwnRole {
+        let configuration = self.configuration();
+        OwnRole {
+            is_voter: configuration.counts(&self.id, self.own),
+            is_alone: configuration.is_majority(0, |id| *id == self.id),
+        }
+    }
+
+    /// Returns `true` if this node alone is a majority.
+    pub(super) fn is_alone(&self) -> bool {
+        self.own_role().is_alone
+    }
+
+    fn own_role(&self) -> OwnRole {
+        debug_assert_eq!(self.known.own_role, self.compute_own_role(), "the members have changed unnoticed");
+        self.known.own_role
+    }
+
+    /// Returns `true` if this node is admitted as a voter, by the configuration in force.
+    pub(super) fn is_voter(&self) -> bool {
+        self.own_role().is_voter
+    }
+
+    pub(super) fn configuration(&self) -> Configuration<'_> {
+        match self.known.memberships.last() {
+            Some((entry, members)) => Configuration::Seats(*entry, members),
+            None => Configuration::ByName(&self.known.initial),
+        }
+    }
+
+    /// Returns the latest configuration that is known to be committed, and all later ones, since a leader
+    /// may truncate any of those.
+    pub(super) fn possible_configurations(&self) -> impl Iterator<Item = Configuration<'_>> {
+        let is_settled = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit;
+        let settled = self.known.memberships.iter().rposition(is_settled).unwrap_or(0);
+        mutate!(settled, LatestMembersAloneHear => self.known.memberships.len().saturating_sub(1));
+        let by_name = self.known.memberships.is_empty().then_some(Configuration::ByName(&self.known.initial));
+        let seats = self.known.memberships[settled..].iter();
+        seats.map(|(entry, members)| Configuration::Seats(*entry, members)).chain(by_name)
+    }
+
+    /// Returns the configuration whose votes elect a leader.
+    pub(super) fn electorate(&self) -> Configuration<'_> {
+        let electorate = self.configuration();
+        mutate!(electorate, MembersAtApply => {
+            let committed = self.commit.max(Index(1));
+            let applied = self.known.memberships.iter().rfind(|(entry, _)| entry.index <= committed);
+            applied.map_or(electorate, |(entry, members)| Configuration::Seats(*entry, members))
+        });
+        electorate
+    }
+}

@@ -1,0 +1,103 @@
+//! Log replication: the appends that a leader sends at the end of a turn.
+//!
+//! `progress.rs` has the state of each follower, and `pacing.rs` decides which followers may wait.
+
+use crate::mutants::{mutate, want_small_batches};
+use crate::raft::commit_message::is_awaited;
+use crate::raft::common::Common;
+use crate::raft::leader::Leader;
+use crate::raft::message::{Append, AppendHeader, LeaderMessage, Outgoing};
+use crate::raft::progress::{InFlight, Progress, Replication};
+use crate::types::entry::{MAX_BATCH_ENTRIES, that_fit_a_batch};
+use crate::types::{ClusterId, EntryId, Index, MAX_BATCH, earlier};
+
+impl Leader {
+    pub(super) fn replicate(&mut self, common: &mut Common) {
+        let configuration = common.configuration().entry();
+        let log = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
+        let last = common.log.last().index;
+        self.pacing.due_at = None;
+        let header = AppendHeader { term: common.term, log, configuration, commit: common.commit };
+        for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
+            let progress = &mut follower.progress;
+            if progress.was_sent(last) {
+                continue;
+            }
+            if self.pacing.holds(progress, last, common.now)
+                && self.transfer.is_none()
+                && !is_awaited(common, peer, progress, self.commit_messages.awaited)
+            {
+                self.pacing.due_at =
+                    earlier(self.pacing.due_at, progress.held_until.filter(|at| *at > common.now));
+                continue;
+            }
+            while let Some((append, entries)) = next_append(progress, common, &header) {
+                common.metrics.append_entries_sent += 1;
+                common.send(peer.clone(), Outgoing::LeaderMessage(LeaderMessage::Append(append), entries));
+            }
+            if progress.was_sent(last) {
+                progress.held_until = None;
+            }
+        }
+        self.send_commit_messages(common, &header);
+    }
+}
+
+/// Returns the next append message for a follower, if one may be sent now, and the number of its entries.
+fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) -> Option<(Append, usize)> {
+    let last = common.log.last().index;
+
+    let from = match &progress.replication {
+        Replication::Probe { asked: Some(_), .. } => return None,
+        Replication::Probe { next, .. } => *next,
+        Replication::Stream { next, bytes, .. } if *next <= last && is_window_open(common, *bytes) => *next,
+        Replication::Stream { .. } | Replication::Snapshot { .. } => return None,
+    };
+    let prev = Index(from.0 - 1);
+    let Some(term) = common.log.term(prev) else {
+        progress.replication = Replication::Snapshot { last: EntryId::default() };
+        return None;
+    };
+    let prev = EntryId { index: prev, term };
+    let fitting = common.log.batch(from, max_batch_bytes(common));
+    // Only membership entries count as more than one.
+    let most =
+        if common.has_members_from(from) { that_fit_a_batch(fitting.clone()) } else { MAX_BATCH_ENTRIES };
+    let (entries, size) =
+        fitting.take(most).fold((0, 0), |(entries, size), entry| (entries + 1, size + entry.len()));
+    if entries == 0 && from <= last {
+        // Entries that were compacted cannot be sent.
+        return None;
+    }
+    let sent_up_to = Index(prev.index.0 + entries as u64);
+    let sent = progress.sent(common.now);
+    let sent = InFlight { sent, last: sent_up_to, bytes: size };
+    match &mut progress.replication {
+        Replication::Probe { asked, .. } => *asked = Some(sent),
+        Replication::Stream { next, in_flight, bytes } => {
+            in_flight.push_back(sent);
+            *bytes += size;
+            *next = sent_up_to.next();
+        }
+        Replication::Snapshot { .. } => {}
+    }
+    progress.told_commit = progress.told_commit.max(header.commit.min(sent_up_to));
+    Some((header.after(prev), entries))
+}
+
+/// Returns `true` if a follower with this many unacknowledged bytes may get another append.
+#[inline]
+fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
+    let is_open = in_flight_bytes < common.settings.append_window;
+    mutate!(is_open, AppendWindowIgnored => true);
+    is_open
+}
+
+/// Returns the size limit of one append. The window limits it, so that the memory for one peer is bounded.
+#[inline]
+fn max_batch_bytes(common: &Common) -> usize {
+    if want_small_batches() {
+        return 0;
+    }
+    MAX_BATCH.min(common.settings.append_window)
+}
