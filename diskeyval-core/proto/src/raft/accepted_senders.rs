@@ -39,11 +39,11 @@ impl Common {
         &self,
         from: &NodeId,
         incarnation: Incarnation,
-        its_configuration: EntryId,
+        sender_configuration: EntryId,
     ) -> bool {
-        let place = |entry: EntryId| (entry.term, entry.index);
-        let settled = self.possible_configurations().next().map(Configuration::entry).unwrap_or_default();
+        let recency = |entry: EntryId| (entry.term, entry.index);
+        let committed = self.possible_configurations().next().map(Configuration::entry).unwrap_or_default();
         self.possible_configurations().any(|members| members.counts(from, incarnation))
-            || (place(its_configuration) > place(settled) && !self.has_living_leader())
+            || (recency(sender_configuration) > recency(committed) && !self.has_living_leader())
     }
 }

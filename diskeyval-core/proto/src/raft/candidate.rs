@@ -19,7 +19,7 @@ pub(super) struct Candidate {
 impl Candidate {
     /// Starts a pre-vote. It changes no state, so nothing has to be durable first.
     pub(super) fn pre_campaign(common: &mut Common) -> (Candidate, Option<Transition>) {
-        common.enter(common.term, None);
+        common.enter_term(common.term, None);
         let mut candidate = Candidate::for_pre_vote(common);
         let next = candidate.ask_for_pre_votes(common);
         // A single-node cluster would otherwise ask itself again at once if something keeps it from
@@ -37,7 +37,7 @@ impl Candidate {
     /// Asks the other members, and counts this node's own pre-vote.
     pub(super) fn ask_for_pre_votes(&mut self, common: &mut Common) -> Option<Transition> {
         self.ask_all(common);
-        self.granted(common, &common.id, common.own, self.term, true)
+        self.count_vote(common, &common.id, common.incarnation, self.term, true)
     }
 
     /// Starts an election: enters the next term and votes for itself. That vote counts once it is durable.
@@ -79,11 +79,11 @@ impl Candidate {
             handed_over: self.handed_over,
             configuration: common.configuration().entry(),
         };
-        common.send_after_ballot(peer, DurableMessage::VoteRequest(request));
+        common.send_durable_message(peer, DurableMessage::VoteRequest(request));
     }
 
     /// Counts a vote. It must belong to the current round, come from a voter, and counts only once.
-    pub(super) fn granted(
+    pub(super) fn count_vote(
         &mut self,
         common: &Common,
         from: &NodeId,

@@ -10,7 +10,7 @@ use crate::mutants::{Mutant, is};
 use crate::types::{ChainLink, Index, Operations, Placeholder, SessionId};
 
 /// So many chains are remembered. The links of a chain arrive within a round trip.
-const REMEMBERED: usize = 1024;
+const MAX_CHAINS: usize = 1024;
 
 /// The last links of the latest chains in this term, the oldest first.
 #[derive(Clone, Debug, Default, Hash)]
@@ -29,20 +29,20 @@ impl Chains {
     fn extend(&mut self, next: LastLink) -> Option<Index> {
         let ChainLink { chain, position } = next.link;
         let Some(before) = position.checked_sub(1) else {
-            if self.0.len() >= REMEMBERED {
+            if self.0.len() >= MAX_CHAINS {
                 self.0.pop_front();
             }
             self.0.push_back(next);
             return None;
         };
-        let is_its_chain = |last: &LastLink| {
+        let is_same_chain = |last: &LastLink| {
             if last.writer != next.writer && last.link.position == before && is(Mutant::LinkFollowsAnyWriter)
             {
                 return true;
             }
             last.writer == next.writer && last.link.chain == chain
         };
-        let last = self.0.iter_mut().rfind(|last| is_its_chain(last))?;
+        let last = self.0.iter_mut().rfind(|last| is_same_chain(last))?;
         (last.link.position == before).then(|| core::mem::replace(last, next).index)
     }
 }
@@ -86,7 +86,7 @@ mod tests {
         assert_eq!([extend(1, 7, 0, 10), extend(2, 7, 0, 11), extend(1, 8, 0, 12)], [None; 3]);
         assert_eq!([extend(1, 7, 1, 13), extend(2, 7, 1, 14)], [Some(10), Some(11)]);
         assert_eq!([extend(1, 7, 3, 15), extend(1, 7, 4, 16)], [None; 2], "the link 2 was refused");
-        (0..REMEMBERED as u64).for_each(|chain| _ = extend(3, chain, 0, 20 + chain));
+        (0..MAX_CHAINS as u64).for_each(|chain| _ = extend(3, chain, 0, 20 + chain));
         assert_eq!(extend(1, 8, 1, 5000), None, "the chain is forgotten");
     }
 }

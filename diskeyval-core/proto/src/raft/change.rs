@@ -95,7 +95,7 @@ impl Raft {
         give_up_at: Instant,
     ) -> Result<(), ReconfigureError> {
         match &mut self.role {
-            Role::Leader(leader) if leader.is_open(&self.common) => {
+            Role::Leader(leader) if leader.accepts_proposals(&self.common) => {
                 leader.ask_change(&self.common, requester, change, give_up_at)
             }
             Role::Leader(_) | Role::Follower | Role::Candidate(_) => Err(ReconfigureError::NotLeader),
@@ -116,7 +116,7 @@ impl Raft {
     pub(crate) fn take_changed(
         &mut self,
     ) -> impl Iterator<Item = (Requester, Result<Index, ReconfigureError>)> + '_ {
-        self.common.asked.changed.drain(..)
+        self.common.answers.changes.drain(..)
     }
 
     /// Steps down if a committed entry has removed this leader.
@@ -173,12 +173,12 @@ impl Leader {
 
     /// Completes or undoes a change of voters, whichever leader has begun it. Returns `false` if there is
     /// none.
-    pub(super) fn end_or_undo(&mut self, common: &mut Common) -> bool {
+    pub(super) fn complete_or_undo_change(&mut self, common: &mut Common) -> bool {
         let Configuration::Seats(entry, members) = common.configuration() else { return false };
         if !members.is_joint() {
             return false;
         }
-        let is_ours = self.can_undo_change(common);
+        let can_undo = self.can_undo_change(common);
         let is_committed = entry.index <= common.commit;
         mutate!(is_committed, JointLeftEarly => true, JointNeverLeft => is_committed && self.change.is_some());
         if is_committed {
@@ -187,10 +187,10 @@ impl Leader {
             if let Some(change) = &mut self.change {
                 change.last = Some(last);
             }
-        } else if is_ours && self.has_lost_incoming(common) {
+        } else if can_undo && self.has_lost_incoming(common) {
             let added_learners = self.change.as_ref().map_or(&[][..], |pending| &pending.added_learners);
-            let former = without_change(members, added_learners);
-            self.append(common, Payload::Members(former));
+            let previous = without_change(members, added_learners);
+            self.append(common, Payload::Members(previous));
             if let Some(change) = &mut self.change {
                 change.failed = Some(ReconfigureError::Undone);
             }
@@ -219,31 +219,31 @@ impl Leader {
     /// Returns the members after the next step of the requested change. The current members are committed.
     pub(super) fn next_change(&mut self, common: &mut Common, members: &Membership) -> Option<Membership> {
         let pending = self.change.as_ref()?;
-        if let Some(why) = pending.failed.clone() {
-            self.end_change(common, Err(why));
+        if let Some(error) = pending.failed.clone() {
+            self.end_change(common, Err(error));
             return None;
         }
         let step = self.step(common, members, pending);
         let pending = self.change.as_mut()?;
         pending.waits_for = None;
         match step {
-            Err(why) => {
-                self.end_change(common, Err(why));
+            Err(error) => {
+                self.end_change(common, Err(error));
                 None
             }
-            Ok(Step::Wait(why)) if common.now >= pending.give_up_at => {
+            Ok(Step::Wait(error)) if common.now >= pending.give_up_at => {
                 // Learners that were added only for this change leave again.
                 let mut without = members.clone();
                 without.learners.retain(|seat| !pending.added_learners.contains(&seat.id));
                 if without == *members {
-                    self.end_change(common, Err(why));
+                    self.end_change(common, Err(error));
                     return None;
                 }
-                pending.failed = Some(why);
+                pending.failed = Some(error);
                 Some(without)
             }
-            Ok(Step::Wait(why)) => {
-                pending.waits_for = Some(why);
+            Ok(Step::Wait(error)) => {
+                pending.waits_for = Some(error);
                 None
             }
             Ok(Step::Append(next)) => {
@@ -279,7 +279,7 @@ impl Leader {
 
     fn end_change(&mut self, common: &mut Common, result: Result<Index, ReconfigureError>) {
         let requesters = self.change.take().map(|pending| pending.requesters).unwrap_or_default();
-        common.asked.changed.extend(requesters.into_iter().map(|requester| (requester, result.clone())));
+        common.answers.changes.extend(requesters.into_iter().map(|requester| (requester, result.clone())));
     }
 
     /// Ends the change because this leader steps down. The requesters have to ask the next leader.
@@ -332,10 +332,10 @@ impl Leader {
                 self.step_towards(common, members, voters)
             }
             MemberChange::Reconfigure { members: wanted } => {
-                let strangers: Vec<&Member> =
+                let non_members: Vec<&Member> =
                     wanted.iter().filter(|member| members.member(&member.node).is_none()).collect();
-                if !strangers.is_empty() {
-                    return with_learners(members, &strangers).map(Step::Append);
+                if !non_members.is_empty() {
+                    return with_learners(members, &non_members).map(Step::Append);
                 }
                 let moved =
                     wanted.iter().fold(members.clone(), |members, member| addressed(&members, member));
@@ -368,8 +368,8 @@ impl Leader {
         next.outgoing = members.seats.clone();
         next.seats = voters.iter().filter_map(|id| members.member(id).cloned()).collect();
         next.learners.retain(|seat| next.seats.iter().all(|voter| voter.id != seat.id));
-        let comes = |seat: &&Seat| members.seat(&seat.id).is_none();
-        for seat in next.seats.iter().filter(comes) {
+        let is_incoming = |seat: &&Seat| members.seat(&seat.id).is_none();
+        for seat in next.seats.iter().filter(is_incoming) {
             if is(Mutant::PromotesUnready) {
                 continue;
             }
@@ -393,7 +393,7 @@ impl Leader {
     }
 
     pub(super) fn is_ready_to_vote(&self, common: &Common, seat: &Seat) -> bool {
-        (seat.id == common.id && seat.bound == Some(common.own))
+        (seat.id == common.id && seat.bound == Some(common.incarnation))
             || self
                 .follower(&seat.id)
                 .is_some_and(|follower| self.is_linked_in(seat) && self.has_caught_up(follower))
@@ -401,10 +401,10 @@ impl Leader {
 
     /// Sends `TimeoutNow` to the most up-to-date voter, because this leader was removed.
     fn send_timeout_now(&mut self, common: &mut Common) {
-        let Some(to) = self.most_advanced(common) else { return };
+        let Some(to) = self.most_up_to_date(common) else { return };
         self.lease.end();
-        let word = LeaderMessage::TimeoutNow { term: common.term };
-        common.send(to, Outgoing::LeaderMessage(word, 0));
+        let message = LeaderMessage::TimeoutNow { term: common.term };
+        common.send(to, Outgoing::LeaderMessage(message, 0));
     }
 }
 
@@ -420,12 +420,13 @@ fn with_change(members: &Membership, demoted: &[NodeId]) -> Membership {
 
 /// Returns the members before the change of voters, without the learners that were added for it.
 fn without_change(members: &Membership, added_learners: &[NodeId]) -> Membership {
-    let mut former = Membership { seats: members.outgoing.clone(), outgoing: Vec::new(), ..members.clone() };
-    let is_learner = |seat: &&Seat| former.seat(&seat.id).is_none() && !added_learners.contains(&seat.id);
-    let again: Vec<Seat> = members.seats.iter().filter(is_learner).cloned().collect();
-    former.learners.extend(again);
-    former.learners.small_sort_by(|left, right| left.id.cmp(&right.id));
-    former
+    let mut previous =
+        Membership { seats: members.outgoing.clone(), outgoing: Vec::new(), ..members.clone() };
+    let is_learner = |seat: &&Seat| previous.seat(&seat.id).is_none() && !added_learners.contains(&seat.id);
+    let demoted: Vec<Seat> = members.seats.iter().filter(is_learner).cloned().collect();
+    previous.learners.extend(demoted);
+    previous.learners.small_sort_by(|left, right| left.id.cmp(&right.id));
+    previous
 }
 
 /// Returns the members with additional learners.

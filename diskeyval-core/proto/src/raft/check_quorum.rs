@@ -25,7 +25,7 @@ impl Leader {
         let last_contact = self.quorum_last_contact(common);
         self.known_quorum = last_contact.map(|last_contact| KnownQuorum {
             basis: self.quorum_basis(common),
-            until: last_contact + common.patience.time,
+            until: last_contact + common.patience.timeout,
         });
         self.known_quorum.is_none_or(|known| common.now >= known.until)
     }
@@ -35,7 +35,7 @@ impl Leader {
         let known = self.known_quorum.filter(|known| known.basis == self.quorum_basis(common))?;
         debug_assert!(
             self.quorum_last_contact(common)
-                .is_some_and(|last_contact| last_contact + common.patience.time >= known.until),
+                .is_some_and(|last_contact| last_contact + common.patience.timeout >= known.until),
             "a contact was lost unnoticed"
         );
         Some(known.until)
@@ -49,13 +49,14 @@ impl Leader {
     fn quorum_last_contact(&self, common: &Common) -> Option<Instant> {
         // Until the first entry of a change of voters is committed, incoming voters cannot cost the leader
         // its office; see `change.rs`.
-        let incoming = usize::from(self.can_undo_change(common));
-        let last_contact = self.last_contact_with(common, common.configuration().halves().skip(incoming));
+        let skipped_halves = usize::from(self.can_undo_change(common));
+        let last_contact =
+            self.last_contact_with(common, common.configuration().halves().skip(skipped_halves));
         if common.has_timed_out(last_contact) && is(Mutant::NoCheckQuorum) {
             return Some(common.now);
         }
         if common.has_timed_out(last_contact)
-            && self.hears_any_majority(common)
+            && self.has_contact_with_any_majority(common)
             && is(Mutant::LearnersKeepQuorum)
         {
             return Some(common.now);
@@ -64,10 +65,11 @@ impl Leader {
     }
 
     /// Returns `true` if enough members for a majority had recent contact, learners included.
-    fn hears_any_majority(&self, common: &Common) -> bool {
+    fn has_contact_with_any_majority(&self, common: &Common) -> bool {
         let is_recent =
-            |at: &Option<Instant>| at.is_some_and(|at| common.now.since(at) < common.patience.time);
-        let recent = self.each(|progress| progress.last_contact).filter(|(_, _, at)| is_recent(at)).count();
+            |at: &Option<Instant>| at.is_some_and(|at| common.now.since(at) < common.patience.timeout);
+        let recent =
+            self.map_followers(|progress| progress.last_contact).filter(|(_, _, at)| is_recent(at)).count();
         common.configuration().halves().all(|half| recent + 1 >= half.quorum())
     }
 
@@ -79,8 +81,8 @@ impl Leader {
         halves: impl Iterator<Item = Half<'h>>,
     ) -> Option<Instant> {
         let last_contact = self
-            .each(|progress| progress.last_contact)
+            .map_followers(|progress| progress.last_contact)
             .filter_map(|(id, incarnation, last_contact)| Some((id, incarnation, last_contact?)));
-        reached(halves, last_contact.chain(core::iter::once((&common.id, common.own, common.now))))
+        reached(halves, last_contact.chain(core::iter::once((&common.id, common.incarnation, common.now))))
     }
 }

@@ -27,7 +27,7 @@ use crate::raft::{Raft, Role};
 use crate::types::{EntryId, Index, Instant, NodeId};
 
 /// The lowest protocol version with which a node tells that its programs watch for changes.
-const TELLS_OF_WATCHES: u16 = 3;
+const WATCH_REPORT_VERSION: u16 = 3;
 
 /// For how long a commit message is postponed at most.
 const PAUSE: Duration = Duration::from_millis(1);
@@ -44,7 +44,7 @@ pub(super) struct CommitMessages {
 impl Common {
     /// Sets what is known about the watches of a peer whose link is about to come up. It tells of them at once.
     pub(super) fn assume_watching(&mut self, peer: &NodeId, version: u16) {
-        match version < TELLS_OF_WATCHES {
+        match version < WATCH_REPORT_VERSION {
             true => self.peers.watching.insert(peer.clone()),
             false => self.peers.watching.remove(peer),
         };
@@ -59,29 +59,29 @@ impl Leader {
         let mut is_postponed = false;
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
             let progress = &mut follower.progress;
-            let news = common.commit > progress.matched.max(progress.told_commit);
-            if news && is_awaited(common, peer, progress, self.commit_messages.awaited) {
+            let has_unacknowledged_commit = common.commit > progress.matched.max(progress.sent_commit);
+            if has_unacknowledged_commit && is_awaited(common, peer, progress, self.commit_messages.awaited) {
                 // A read is answered in this turn, and the follower waits beyond it.
                 progress.awaited = progress.awaited.max(common.commit);
                 let in_flight = progress.awaited_in_flight(common, peer);
                 mutate!(in_flight, SlowFollowerWaits => None);
                 match in_flight {
                     Some(prev) if is_due => {
-                        progress.told_commit = prev.index;
+                        progress.sent_commit = prev.index;
                         common.send_leader_message(peer, LeaderMessage::Append(header.after(prev)));
                     }
                     prev => is_postponed |= prev.is_some(),
                 }
             }
             let commit = common.commit.min(progress.matched);
-            mutate!(commit, CommitNoticeUnclamped => if news { common.commit } else { commit });
-            if commit <= progress.told_commit {
+            mutate!(commit, CommitNoticeUnclamped => if has_unacknowledged_commit { common.commit } else { commit });
+            if commit <= progress.sent_commit {
                 continue;
             }
             if is_due && !progress.is_held(common.now)
                 || is_awaited(common, peer, progress, self.commit_messages.awaited)
             {
-                progress.told_commit = commit;
+                progress.sent_commit = commit;
                 common.send_leader_message(peer, LeaderMessage::Commit { term: common.term, commit });
             } else if !progress.is_held(common.now) {
                 is_postponed = true;
@@ -98,7 +98,7 @@ impl Progress {
     fn awaited_in_flight(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
         let Replication::Stream { next, .. } = self.replication else { return None };
         let index = common.commit.min(Index(next.0 - 1));
-        let is_news = self.awaited > self.told_commit && index > self.matched.max(self.told_commit);
+        let is_news = self.awaited > self.sent_commit && index > self.matched.max(self.sent_commit);
         // A follower with a full disk has rejected the entry.
         let term = common.log.term(index).filter(|_| is_news && !common.peers.full.contains(peer))?;
         Some(EntryId { index, term })
@@ -107,10 +107,10 @@ impl Progress {
 
 /// Returns `true` if a follower waits for an entry that it does not know to be committed.
 #[inline(always)]
-pub(super) fn is_awaited(common: &Common, peer: &NodeId, progress: &Progress, by_all: Index) -> bool {
-    progress.awaited.max(by_all) > progress.told_commit
+pub(super) fn is_awaited(common: &Common, peer: &NodeId, progress: &Progress, awaited_by_all: Index) -> bool {
+    progress.awaited.max(awaited_by_all) > progress.sent_commit
         || common.peers.watching.contains(peer)
-        || common.asked.reads.iter().any(|(requester, _)| requester.is_peer(peer))
+        || common.answers.reads.iter().any(|(requester, _)| requester.is_peer(peer))
 }
 
 impl Raft {
@@ -122,10 +122,10 @@ impl Raft {
         let followers = leader.into_iter().flat_map(|leader| leader.followers());
         followers.filter(|(_, follower)| follower.linked).map(|(peer, Follower { progress, .. })| {
             let is_owed = !progress.is_held(self.common.now);
-            let known = if is_owed { progress.matched.min(self.common.commit) } else { progress.told_commit };
+            let known = if is_owed { progress.matched.min(self.common.commit) } else { progress.sent_commit };
             (
                 peer,
-                progress.told_commit,
+                progress.sent_commit,
                 progress.awaited_in_flight(&self.common, peer).map_or(known, |entry| entry.index),
             )
         })

@@ -30,12 +30,12 @@ use crate::types::{
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Common {
     pub(super) id: NodeId,
-    pub(super) own: Incarnation,
+    pub(super) incarnation: Incarnation,
     pub(super) settings: RaftSettings,
     pub(super) now: Instant,
     pub(super) prng: Prng,
     pub(super) term: Term,
-    pub(super) ballot: Ballot,
+    pub(super) vote: Vote,
     pub(super) log: Log,
     pub(super) disk: LogStorage,
     pub(super) known: KnownMembers,
@@ -45,7 +45,8 @@ pub(super) struct Common {
     pub(super) patience: Patience,
     pub(super) peers: LinkedPeers,
     pub(super) outbox: Outbox,
-    pub(super) asked: Asked,
+    pub(super) last_round: u64,
+    pub(super) answers: Answers,
     pub(super) preference: Preference,
     pub(super) checkpoints: Checkpoints,
     pub(super) metrics: Metrics,
@@ -54,12 +55,12 @@ pub(super) struct Common {
 
 /// The vote in the current term, and the receipt for storing term and vote.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Ballot {
-    vote: Option<NodeId>,
+pub(super) struct Vote {
+    candidate: Option<NodeId>,
     /// The incarnation that got the vote. It is not stored, so after a restart no process gets this vote
     /// again.
-    voted_incarnation: Option<Incarnation>,
-    ballot_receipt: Receipt,
+    incarnation: Option<Incarnation>,
+    receipt: Receipt,
 }
 
 /// The stored log, and the messages that wait for the storage.
@@ -108,21 +109,19 @@ pub(super) struct LinkedPeers {
 
 /// The results of requests to this node.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Asked {
-    /// The number of the last round of heartbeats in any term.
-    pub(super) last_round: u64,
+pub(super) struct Answers {
     pub(super) reads: Vec<(Requester, Option<Index>)>,
     /// Leadership transfers that failed, and why.
     pub(super) failed_transfers: Vec<(Requester, TransferError)>,
     /// The results of membership changes.
-    pub(super) changed: Vec<(Requester, Result<Index, ReconfigureError>)>,
+    pub(super) changes: Vec<(Requester, Result<Index, ReconfigureError>)>,
 }
 
 /// Messages that are sent at the end of the turn.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Outbox {
     /// The last entry that our log shares with the leader's. It is acknowledged at the end of the turn.
-    acknowledge: Option<Index>,
+    pending_ack: Option<Index>,
     pub(super) outgoing: VecDeque<(NodeId, Outgoing)>,
     /// Messages about snapshots. The engine handles them, because it has the state.
     pub(super) snapshots: Vec<SnapshotMessage>,
@@ -141,17 +140,17 @@ pub(super) enum Claim {
 }
 
 impl Common {
-    pub(super) fn new(settings: &Settings, own: Incarnation, prng: Prng) -> Common {
+    pub(super) fn new(settings: &Settings, incarnation: Incarnation, prng: Prng) -> Common {
         let store = Store::new(settings.storage, settings.election_timeout);
 
         let mut common = Common {
             id: settings.node_id.clone(),
-            own,
+            incarnation,
             settings: RaftSettings::new(settings),
             now: Instant::ZERO,
             prng,
             term: Term(0),
-            ballot: Ballot { vote: None, voted_incarnation: None, ballot_receipt: store.opened() },
+            vote: Vote { candidate: None, incarnation: None, receipt: store.opened() },
             log: Log::default(),
             disk: LogStorage {
                 log_receipt: store.opened(),
@@ -179,31 +178,27 @@ impl Common {
                 without_lease_reads: SmallSet::new(),
                 versions: SmallMap::new(),
             },
-            outbox: Outbox { acknowledge: None, outgoing: VecDeque::new(), snapshots: Vec::new() },
-            asked: Asked {
-                last_round: 0,
-                reads: Vec::new(),
-                failed_transfers: Vec::new(),
-                changed: Vec::new(),
-            },
+            outbox: Outbox { pending_ack: None, outgoing: VecDeque::new(), snapshots: Vec::new() },
+            last_round: 0,
+            answers: Answers { reads: Vec::new(), failed_transfers: Vec::new(), changes: Vec::new() },
             preference: Preference::new(settings.leader_priority),
             checkpoints: Checkpoints::default(),
             metrics: Metrics::default(),
             fault: None,
         };
-        common.members_changed();
+        common.update_own_role();
         common
     }
 
     /// Follows `leader`, or nobody, in a term that is not lower than the current one.
-    pub(super) fn enter(&mut self, term: Term, leader: Option<NodeId>) {
+    pub(super) fn enter_term(&mut self, term: Term, leader: Option<NodeId>) {
         assert!(term >= self.term, "terms never go back");
         if term == self.term
             && leader.is_some()
-            && self.ballot.vote.is_some()
+            && self.vote.candidate.is_some()
             && is(Mutant::StepDownForgetsVote)
         {
-            self.ballot.vote = None;
+            self.vote.candidate = None;
         }
         if term > self.term {
             self.advance_term(term);
@@ -213,36 +208,36 @@ impl Common {
             self.election.leader_contact = None;
         }
         if let Some(leader) = &leader {
-            self.preference.follows(leader);
+            self.preference.on_leader_seen(leader);
             self.election.steps_aside = false;
         }
         self.election.leader_incarnation =
             leader.as_ref().and_then(|leader| self.peers.links.get(leader)).copied();
         self.leader = leader;
-        self.rearm_election();
+        self.reset_election_timer();
     }
 
     /// Moves to a later term, in which this node has not voted, and stores that.
     fn advance_term(&mut self, term: Term) {
         self.term = term;
-        self.ballot.vote = None;
+        self.vote.candidate = None;
         if self.storage() == StorageKind::Disk && is(Mutant::TermNotStored) {
             return;
         }
-        self.save_ballot();
+        self.save_hard_state();
     }
 
     /// Drops the pending acknowledgement, which was meant for the leader of an earlier term.
     fn drop_outdated_ack(&mut self) {
-        if self.outbox.acknowledge.is_some() && is(Mutant::AckOutlivesTerm) {
+        if self.outbox.pending_ack.is_some() && is(Mutant::AckOutlivesTerm) {
             return;
         }
-        self.outbox.acknowledge = None;
+        self.outbox.pending_ack = None;
     }
 
     /// Stores the incarnation of a linked peer. If it has the node id of the leader but another
     /// incarnation, it is not the leader.
-    pub(super) fn is_linked_to(&mut self, peer: &NodeId, incarnation: Incarnation) {
+    pub(super) fn set_peer_incarnation(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.peers.links.insert(peer.clone(), incarnation);
         let replaces_leader =
             self.leader.as_ref() == Some(peer) && self.election.leader_incarnation != Some(incarnation);
@@ -255,51 +250,50 @@ impl Common {
     /// Votes in the current term. A vote never changes within a term.
     pub(super) fn cast_vote(&mut self, candidate: &NodeId, incarnation: Incarnation) {
         assert!(self.may_vote_for(candidate, incarnation), "one vote in each term");
-        if self.ballot.vote.is_none() {
-            self.ballot.vote = Some(candidate.clone());
-            self.ballot.voted_incarnation = Some(incarnation);
-            self.save_ballot();
+        if self.vote.candidate.is_none() {
+            self.vote.candidate = Some(candidate.clone());
+            self.vote.incarnation = Some(incarnation);
+            self.save_hard_state();
         }
     }
 
-    fn save_ballot(&mut self) {
-        let vote = self.ballot.vote.as_ref();
+    fn save_hard_state(&mut self) {
+        let vote = self.vote.candidate.as_ref();
         mutate!(vote, VoteNotStored => None);
-        self.ballot.ballot_receipt =
+        self.vote.receipt =
             self.disk.store.record(|| Record::Ballot { term: self.term, vote: vote.cloned() });
     }
 
     /// Returns `true` if the current term and vote are durable.
-    pub(super) fn ballot_is_durable(&self) -> bool {
-        self.disk.store.durable().covers(&self.ballot.ballot_receipt)
+    pub(super) fn is_hard_state_durable(&self) -> bool {
+        self.disk.store.durable().covers(&self.vote.receipt)
     }
 
     /// Returns `true` if the vote of this term is free, or was given to this incarnation. Two processes
     /// with the same node id are two candidates, since both may believe that they are admitted.
     pub(super) fn may_vote_for(&self, candidate: &NodeId, incarnation: Incarnation) -> bool {
-        let Some(vote) = &self.ballot.vote else { return true };
-        let is_same = vote == candidate && self.ballot.voted_incarnation == Some(incarnation);
+        let Some(vote) = &self.vote.candidate else { return true };
+        let is_same = vote == candidate && self.vote.incarnation == Some(incarnation);
         mutate!(is_same, VotesForAnotherLife => vote == candidate, VotesTwice => true);
         is_same
     }
 
     /// Enters the next term and votes for this node.
     pub(super) fn enter_next_term_as_candidate(&mut self) {
-        let (id, own) = (self.id.clone(), self.own);
-        self.enter(self.term.next(), None);
-        self.cast_vote(&id, own);
+        self.enter_term(self.term.next(), None);
+        self.cast_vote(&self.id.clone(), self.incarnation);
         let claim = Claim::OwnVote(self.term);
         if self.storage() == StorageKind::Disk && is(Mutant::OwnVoteBeforeDurable) {
             self.hold_until(self.disk.store.opened(), claim);
             return;
         }
-        self.hold_until(self.ballot.ballot_receipt.clone(), claim);
+        self.hold_until(self.vote.receipt.clone(), claim);
     }
 
     /// Returns a new round number.
     pub(super) fn next_round(&mut self) -> u64 {
-        self.asked.last_round += 1;
-        self.asked.last_round
+        self.last_round += 1;
+        self.last_round
     }
 
     /// Appends an entry to the log, and stores it.
@@ -309,12 +303,12 @@ impl Common {
         let index = self.log.last().index.next();
         let record = || Record::Entry { index, bytes: entry.bytes.clone() };
         self.disk.log_receipt = self.disk.store.record(record);
-        self.place(entry)
+        self.push_in_memory(entry)
     }
 
     /// Appends an entry in memory. A configuration is in force from here on.
     #[inline(always)]
-    pub(super) fn place(&mut self, entry: Entry) -> Index {
+    pub(super) fn push_in_memory(&mut self, entry: Entry) -> Index {
         let term = entry.term;
         let members = match &entry.payload {
             Payload::Genesis(genesis) => Some(genesis.members.clone()),
@@ -324,7 +318,7 @@ impl Common {
         let index = self.log.push(entry);
         if let Some(members) = members {
             self.known.memberships.push((EntryId { index, term }, members));
-            self.members_changed();
+            self.update_own_role();
         }
         index
     }
@@ -333,23 +327,23 @@ impl Common {
     /// force.
     pub(super) fn truncate_after(&mut self, index: Index) {
         assert!(index >= self.commit, "what is committed is never given up");
-        self.forget_after(index);
+        self.truncate_in_memory(index);
         // A pending acknowledgement may include removed entries.
-        self.outbox.acknowledge = self.outbox.acknowledge.map(|matched| matched.min(index));
+        self.outbox.pending_ack = self.outbox.pending_ack.map(|matched| matched.min(index));
         if self.storage() == StorageKind::Disk && is(Mutant::TruncationNotStored) {
             return;
         }
         self.disk.log_receipt = self.disk.store.record(|| Record::Truncate { behind: index });
     }
 
-    fn forget_after(&mut self, index: Index) {
+    fn truncate_in_memory(&mut self, index: Index) {
         self.disk.recalled = self.disk.recalled.min(index);
         self.log.truncate_after(index);
         if is(Mutant::ConfigurationOutlivesEntry) {
             return;
         }
         self.known.memberships.retain(|(entry, _)| entry.index <= index);
-        self.members_changed();
+        self.update_own_role();
     }
 
     /// Removes the log up to an index, as far as there is a durable snapshot.
@@ -369,7 +363,7 @@ impl Common {
         assert!(is_newer, "the state never goes back");
         self.start_after(base);
         self.disk.log_receipt = self.disk.store.record(|| Record::Base { last });
-        self.outbox.acknowledge = Some(last.index);
+        self.outbox.pending_ack = Some(last.index);
     }
 
     /// Sets log, configuration and commit index to the end of a snapshot.
@@ -381,7 +375,7 @@ impl Common {
         if self.known.memberships[0].1.is_joint() && is(Mutant::JointNotInSnapshot) {
             self.known.memberships[0].1.outgoing.clear();
         }
-        self.members_changed();
+        self.update_own_role();
         self.commit = last.index;
         self.disk.recalled = last.index;
     }
@@ -403,7 +397,7 @@ impl Common {
     }
 
     /// Sends a durable message once the current term and vote are durable.
-    pub(super) fn send_after_ballot(&mut self, to: &NodeId, message: DurableMessage) {
+    pub(super) fn send_durable_message(&mut self, to: &NodeId, message: DurableMessage) {
         let claim = self.claim(to.clone(), message);
         if matches!(claim, Claim::ToPeer(_, _, DurableMessage::VoteReply { granted: true, .. }))
             && self.storage() == StorageKind::Disk
@@ -412,7 +406,7 @@ impl Common {
             self.hold_until(self.disk.store.opened(), claim);
             return;
         }
-        self.hold_until(self.ballot.ballot_receipt.clone(), claim);
+        self.hold_until(self.vote.receipt.clone(), claim);
     }
 
     /// Counts the leader's own entries once they are durable.
@@ -428,19 +422,19 @@ impl Common {
     /// Notes that our log equals the leader's up to this entry. One acknowledgement is sent at the end of
     /// the turn.
     pub(super) fn acknowledge(&mut self, matched: Index) {
-        self.outbox.acknowledge = self.outbox.acknowledge.max(Some(matched));
+        self.outbox.pending_ack = self.outbox.pending_ack.max(Some(matched));
     }
 
     /// Sends the acknowledgement of this turn. If a node installs a snapshot while it knows no leader, it
     /// acknowledges once it follows the leader of its term.
     pub(super) fn acknowledge_when_durable(&mut self) {
         let Some(leader) = self.leader.clone() else {
-            if self.outbox.acknowledge.is_some() && is(Mutant::AckNeedsLeaderAtOnce) {
-                self.outbox.acknowledge = None;
+            if self.outbox.pending_ack.is_some() && is(Mutant::AckNeedsLeaderAtOnce) {
+                self.outbox.pending_ack = None;
             }
             return;
         };
-        let Some(matched) = self.outbox.acknowledge.take() else { return };
+        let Some(matched) = self.outbox.pending_ack.take() else { return };
         let claim = self.claim(leader, DurableMessage::Appended { term: self.term, matched });
         if self.storage() == StorageKind::Disk && is(Mutant::AckBeforeDurable) {
             self.hold_until(self.disk.store.opened(), claim);
@@ -448,7 +442,7 @@ impl Common {
         }
         // An acknowledgement without new entries still states that this node has entered the term, so term
         // and vote must be durable, too.
-        self.hold_until(self.disk.log_receipt.and(&self.ballot.ballot_receipt), claim);
+        self.hold_until(self.disk.log_receipt.and(&self.vote.receipt), claim);
     }
 
     fn claim(&self, to: NodeId, message: DurableMessage) -> Claim {
@@ -518,12 +512,12 @@ impl Common {
     }
 
     fn recall(&mut self, mut recalled: Recalled, base: Option<Base>) -> Result<Recalled, String> {
-        self.own = recalled.incarnation;
-        self.members_changed();
+        self.incarnation = recalled.incarnation;
+        self.update_own_role();
         self.term = recalled.term;
-        self.ballot.vote = recalled.vote.clone();
-        if self.ballot.vote.is_some() && is(Mutant::BallotNotRecalled) {
-            self.ballot.vote = None;
+        self.vote.candidate = recalled.vote.clone();
+        if self.vote.candidate.is_some() && is(Mutant::BallotNotRecalled) {
+            self.vote.candidate = None;
         }
         let entries = recalled.take_log(base.as_ref().map(|base| (base.last, base.genesis.cluster)))?;
         if let Some(base) = base {
@@ -531,7 +525,7 @@ impl Common {
         }
         for entry in entries {
             let entry = entry.map_err(|what| alloc::format!("an entry that {what}"))?;
-            self.disk.recalled = self.place(entry);
+            self.disk.recalled = self.push_in_memory(entry);
         }
         Ok(recalled)
     }
@@ -540,8 +534,8 @@ impl Common {
     #[cfg(any(test, feature = "inspect"))]
     fn durable_records(&self) -> Vec<Record> {
         let mut durable_records = alloc::vec![
-            Record::Incarnation(self.own),
-            Record::Ballot { term: self.term, vote: self.ballot.vote.clone() },
+            Record::Incarnation(self.incarnation),
+            Record::Ballot { term: self.term, vote: self.vote.candidate.clone() },
         ];
         let base = self.log.base();
         if base != EntryId::default() {
@@ -575,7 +569,7 @@ impl Raft {
 
     #[cfg(any(test, feature = "record", feature = "inspect"))]
     pub(crate) fn vote(&self) -> Option<&NodeId> {
-        self.common.ballot.vote.as_ref()
+        self.common.vote.candidate.as_ref()
     }
 
     pub(crate) fn store(&self) -> &Store {
@@ -593,7 +587,7 @@ impl Raft {
 
     /// Drops an acknowledgement that waits for a leader. That leader would send all later entries again.
     pub(crate) fn drop_acknowledgement(&mut self) {
-        self.common.outbox.acknowledge.take_if(|_| self.common.leader.is_none());
+        self.common.outbox.pending_ack.take_if(|_| self.common.leader.is_none());
     }
 
     /// Writes all entries after the durable snapshot again.

@@ -25,7 +25,7 @@ pub(super) struct KnownMembers {
     own_role: OwnRole,
 }
 
-/// The role of this node in the configuration that is in force. [`Common::members_changed`] updates it.
+/// The role of this node in the configuration that is in force. [`Common::update_own_role`] updates it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct OwnRole {
     is_voter: bool,
@@ -43,7 +43,11 @@ impl KnownMembers {
             memberships: Vec::new(),
             initial,
             listed: settings.peers.clone(),
-            announced: settings.announced.iter().map(|own| (settings.node_id.clone(), own.clone())).collect(),
+            announced: settings
+                .announced
+                .iter()
+                .map(|address| (settings.node_id.clone(), address.clone()))
+                .collect(),
             may_bootstrap: false,
             own_role: OwnRole::default(),
         }
@@ -62,14 +66,14 @@ impl Common {
         self.known.memberships.last().is_some_and(|(entry, _)| entry.index >= index)
     }
 
-    pub(super) fn members_changed(&mut self) {
+    pub(super) fn update_own_role(&mut self) {
         self.known.own_role = self.compute_own_role();
     }
 
     fn compute_own_role(&self) -> OwnRole {
         let configuration = self.configuration();
         OwnRole {
-            is_voter: configuration.counts(&self.id, self.own),
+            is_voter: configuration.counts(&self.id, self.incarnation),
             is_alone: configuration.is_majority(0, |id| *id == self.id),
         }
     }
@@ -99,11 +103,11 @@ impl Common {
     /// Returns the latest configuration that is known to be committed, and all later ones, since a leader
     /// may truncate any of those.
     pub(super) fn possible_configurations(&self) -> impl Iterator<Item = Configuration<'_>> {
-        let is_settled = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit;
-        let settled = self.known.memberships.iter().rposition(is_settled).unwrap_or(0);
-        mutate!(settled, LatestMembersAloneHear => self.known.memberships.len().saturating_sub(1));
+        let is_committed = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit;
+        let committed_position = self.known.memberships.iter().rposition(is_committed).unwrap_or(0);
+        mutate!(committed_position, LatestMembersAloneHear => self.known.memberships.len().saturating_sub(1));
         let by_name = self.known.memberships.is_empty().then_some(Configuration::ByName(&self.known.initial));
-        let seats = self.known.memberships[settled..].iter();
+        let seats = self.known.memberships[committed_position..].iter();
         seats.map(|(entry, members)| Configuration::Seats(*entry, members)).chain(by_name)
     }
 

@@ -16,7 +16,7 @@ impl Raft {
         let cluster = ClusterId(common.prng.next_u128());
         let genesis = Genesis { cluster, storage: common.storage(), members: Membership::of(voters) };
         common.push(Entry::new(common.term, Payload::Genesis(genesis)));
-        common.rearm_election();
+        common.reset_election_timer();
     }
 
     /// Returns the members if this node leads and can begin a membership change at once.
@@ -26,7 +26,7 @@ impl Raft {
             return None;
         };
         let is_settled = entry.index <= self.common.commit && !members.is_joint() && leader.change.is_none();
-        let may_begin = leader.is_open(&self.common) && leader.is_established(&self.common);
+        let may_begin = leader.accepts_proposals(&self.common) && leader.is_established(&self.common);
         (is_settled && may_begin && self.common.log.is_bootstrapped()).then_some(members)
     }
 

@@ -11,23 +11,25 @@ impl Common {
         let configuration = self.configuration();
         if let Configuration::Seats(_, members) = configuration
             && !self.is_voter()
-            && members.names(&self.id, self.own)
+            && members.names(&self.id, self.incarnation)
             && is(Mutant::LearnerCampaigns)
         {
             return true;
         }
-        let is_voter = configuration.counts(&self.id, self.own) || self.may_still_be_needed();
+        let is_voter = configuration.counts(&self.id, self.incarnation) || self.may_still_be_needed();
         is_voter && self.may_vote_by_name()
     }
 
     /// Returns `true` if an entry that is not known to be committed removes this node. It may be the only
     /// node with that entry, and then the others can elect no other leader.
     pub(super) fn may_still_be_needed(&self) -> bool {
-        let [.., (before, former), (entry, members)] = &self.known.memberships[..] else { return false };
-        let is_out = members.seat(&self.id).is_none();
-        is_out
+        let [.., (previous_entry, previous), (entry, members)] = &self.known.memberships[..] else {
+            return false;
+        };
+        let is_removed = members.seat(&self.id).is_none();
+        is_removed
             && entry.index > self.commit
-            && Configuration::Seats(*before, former).counts(&self.id, self.own)
+            && Configuration::Seats(*previous_entry, previous).counts(&self.id, self.incarnation)
     }
 
     /// Returns `true` if this node may vote. As long as the log is empty, members count by their node id
@@ -40,8 +42,8 @@ impl Common {
 
     /// Returns `true` if this node may vote for a candidate with this configuration. A candidate with a genesis counts the
     /// vote only if its log admits this very process, and an admitted node may be needed before it has received an entry.
-    pub(super) fn may_vote_with(&self, its_configuration: EntryId) -> bool {
-        let has_genesis = its_configuration != EntryId::default();
+    pub(super) fn may_vote_with(&self, candidate_configuration: EntryId) -> bool {
+        let has_genesis = candidate_configuration != EntryId::default();
         mutate!(has_genesis, EmptyVoterAbstains => false);
         has_genesis || self.may_vote_by_name()
     }

@@ -37,7 +37,7 @@ pub(super) struct Failover {
 
 /// The turns of a released voter.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Turns {
+pub(super) struct FailoverTurns {
     pub(super) next_at: Instant,
     /// The time in which all voters have had a turn.
     period: Duration,
@@ -48,8 +48,8 @@ pub(super) struct Turns {
 impl Common {
     /// Notes a message of the leader.
     #[inline]
-    pub(super) fn hears_leader(&mut self, leader: &NodeId) {
-        self.note_contact();
+    pub(super) fn record_leader_contact(&mut self, leader: &NodeId) {
+        self.end_leader_silence();
         self.election.leader_contact = Some(self.now);
         self.election.failover.is_released = false;
         let has_declared = self.peers.without_lease_reads.contains(leader);
@@ -74,9 +74,9 @@ impl Common {
 
     pub(super) fn priority_of(&self, id: &NodeId) -> u8 {
         if *id == self.id {
-            self.preference.own
+            self.preference.own_priority
         } else {
-            self.preference.others.get(id).copied().unwrap_or_default()
+            self.preference.priorities.get(id).copied().unwrap_or_default()
         }
     }
 }
@@ -125,17 +125,18 @@ impl Raft {
             let refused_at = common.election.failover.refused_at;
             mutate!(refused_at, LateVoterCompetes => None);
             let begin = refused_at.map_or(common.now, |at| common.now.max(at + common.pause_for_other()));
-            self.turns = Some(Turns { next_at: begin + turn * before, period: turn * all, pre_vote: None });
+            self.failover_turns =
+                Some(FailoverTurns { next_at: begin + turn * before, period: turn * all, pre_vote: None });
         }
     }
 
     /// Asks for pre-votes if it is the turn of this node.
-    pub(super) fn take_turn(&mut self) -> Option<Transition> {
+    pub(super) fn take_failover_turn(&mut self) -> Option<Transition> {
         let common = &mut self.common;
-        let turns = self.turns.as_mut().filter(|turns| common.now >= turns.next_at)?;
+        let turns = self.failover_turns.as_mut().filter(|turns| common.now >= turns.next_at)?;
         debug_assert!(matches!(self.role, Role::Follower), "each change of role ends the turns");
         turns.next_at = common.now + turns.period;
-        if !common.ballot_is_durable() || common.disk_is_stalled() {
+        if !common.is_hard_state_durable() || common.is_disk_stalled() {
             return None;
         }
         // Turns are shorter than some round trips, so the grants of earlier turns still count.
@@ -150,13 +151,19 @@ impl Raft {
         incarnation: Incarnation,
         term: Term,
     ) -> Option<Transition> {
-        self.turns.as_mut()?.pre_vote.as_mut()?.granted(&self.common, from, incarnation, term, true)
+        self.failover_turns.as_mut()?.pre_vote.as_mut()?.count_vote(
+            &self.common,
+            from,
+            incarnation,
+            term,
+            true,
+        )
     }
 
     /// Leaves time for the election of a node that has got this node's pre-vote. If two nodes grant each other's pre-votes, only
     /// the first in the order of turns goes on, since both would split the vote.
     pub(super) fn give_way(&mut self, to: &NodeId, request: &VoteRequest) {
-        let (Some(turns), common) = (&mut self.turns, &self.common) else { return };
+        let (Some(turns), common) = (&mut self.failover_turns, &self.common) else { return };
         if request.last != common.log.last() || common.rank(to) < common.rank(&common.id) {
             turns.pre_vote = None;
         }

@@ -1,7 +1,7 @@
 //! Committed entries that an observer gets from a member. That member is no leader: it gets no acknowledgement, and counts as no
 //! contact.
 
-use super::{MAX_LEAP, Raft, Role, Transition};
+use super::{MAX_TERM_LEAP, Raft, Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{CloseReason, Entry, EntryId, Index, Term};
 
@@ -12,7 +12,7 @@ pub(crate) struct Gap;
 impl Raft {
     /// Enters a term that a member has reached. A leader of an earlier term may lack what that member knows as committed.
     pub(crate) fn raise_term(&mut self, term: Term) -> Result<(), CloseReason> {
-        if term.0 > self.common.term.0.saturating_add(MAX_LEAP) {
+        if term.0 > self.common.term.0.saturating_add(MAX_TERM_LEAP) {
             return Err(CloseReason::Malformed);
         }
         let is_later = term > self.common.term;
@@ -48,14 +48,14 @@ impl Raft {
             return Err(Gap);
         }
         // An election was for another log.
-        if !matches!(self.role, Role::Follower) || self.turns.is_some() {
+        if !matches!(self.role, Role::Follower) || self.failover_turns.is_some() {
             self.transition(Transition::Follow(self.common.term, None));
         }
         if self.common.log.last().index > commit {
             self.common.truncate_after(commit);
         }
         if is(Mutant::UnstoredFeed) {
-            self.common.place(entry);
+            self.common.push_in_memory(entry);
             self.common.raise_commit(index);
             return Ok(());
         }

@@ -23,7 +23,7 @@ pub(super) enum Acceptance {
 }
 
 /// Checks whether to accept a message from a leader. An error means that the sender violated the protocol.
-pub(super) fn check(
+pub(super) fn check_leader_message(
     common: &mut Common,
     from: &NodeId,
     incarnation: Incarnation,
@@ -34,10 +34,10 @@ pub(super) fn check(
     if term < common.term {
         // The sender learns from this reply that its term is over.
         let stale = DurableMessage::Confirmed { term: common.term, round: 0, compared: None };
-        common.send_after_ballot(from, stale);
+        common.send_durable_message(from, stale);
         return Ok(Acceptance::Ignore);
     }
-    let its_configuration = match message {
+    let sender_configuration = match message {
         LeaderMessage::Append(append) => append.configuration,
         LeaderMessage::Heartbeat(heartbeat) => heartbeat.configuration,
         LeaderMessage::Snapshot(chunk) => chunk.configuration,
@@ -46,7 +46,7 @@ pub(super) fn check(
         LeaderMessage::Offer { .. } => return Err(CloseReason::OutOfPlace),
     };
     let is_our_leader = term == common.term && common.leader.as_ref() == Some(from);
-    if !is_our_leader && !common.accepts_from(from, incarnation, its_configuration) {
+    if !is_our_leader && !common.accepts_from(from, incarnation, sender_configuration) {
         return Ok(Acceptance::Ignore);
     }
     if term == common.term && common.leader.as_ref().is_some_and(|leader| leader != from) {
@@ -67,8 +67,9 @@ pub(super) fn check(
         check_log_id(common, append.log, append.term)?;
     }
     if let LeaderMessage::Snapshot(chunk) = message {
-        let known = (Index(1)..=Index::MAX_KEPT).contains(&chunk.last.index) && chunk.last.term <= chunk.term;
-        if !known || chunk.offset.checked_add(chunk.bytes.len() as u64).is_none() {
+        let is_plausible =
+            (Index(1)..=Index::MAX_KEPT).contains(&chunk.last.index) && chunk.last.term <= chunk.term;
+        if !is_plausible || chunk.offset.checked_add(chunk.bytes.len() as u64).is_none() {
             return Err(CloseReason::Malformed);
         }
         check_log_id(common, chunk.log, chunk.term)?;
@@ -87,12 +88,12 @@ pub(super) fn receive_leader_message(
     message: LeaderMessage,
     entries: Vec<Entry>,
 ) -> Option<Transition> {
-    common.hears_leader(from);
-    common.rearm_election();
+    common.record_leader_contact(from);
+    common.reset_election_timer();
     match message {
         LeaderMessage::Append(append) => append_entries(common, from, &append, entries),
         LeaderMessage::Commit { commit, .. } => common.raise_commit(commit),
-        LeaderMessage::Heartbeat(heartbeat) => confirm(common, from, &heartbeat),
+        LeaderMessage::Heartbeat(heartbeat) => confirm_heartbeat(common, from, &heartbeat),
         LeaderMessage::TimeoutNow { .. } => return Some(Transition::Campaign(true)),
         // The engine assembles the snapshot, because it has the state.
         LeaderMessage::Snapshot(chunk) => {
@@ -121,13 +122,13 @@ fn check_log_id(common: &mut Common, log: ClusterId, term: Term) -> Result<(), C
 fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entries: Vec<Entry>) {
     let mut index = append.prev.index;
     let base = common.log.base();
-    let is_released = index < base.index;
-    mutate!(is_released, ReleasedIsTermZero => false);
-    if is_released {
+    let is_compacted = index < base.index;
+    mutate!(is_compacted, ReleasedIsTermZero => false);
+    if is_compacted {
         // Compacted entries are committed, so every leader has them. Only the entries after them are
         // compared.
-        let released = usize::try_from(base.index.0 - index.0).unwrap_or(usize::MAX);
-        match entries.get(released - 1) {
+        let compacted = usize::try_from(base.index.0 - index.0).unwrap_or(usize::MAX);
+        match entries.get(compacted - 1) {
             None => return common.acknowledge(base.index),
             Some(entry) if entry.term != base.term => {
                 common.fault.get_or_insert(Fault::CommittedOverwritten { at: base.index });
@@ -135,7 +136,7 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
             }
             Some(_) => {}
         }
-        entries.drain(..released);
+        entries.drain(..compacted);
         index = base.index;
     } else if !common.log.holds(append.prev) {
         // The leader cannot have entries of a higher term at or before that index, so the hint leaves them
@@ -143,7 +144,7 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         let below = EntryId { index: Index(append.prev.index.0.saturating_sub(1)), term: append.prev.term };
         let hint = common.log.last_not_above(below);
         let conflict = DurableMessage::Conflict { term: common.term, probed: append.prev.index, hint };
-        common.send_after_ballot(from, conflict);
+        common.send_durable_message(from, conflict);
         return;
     }
     if common.log.last().index > index && common.commit <= index && is(Mutant::TruncatesOnOverlap) {
@@ -151,11 +152,11 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
     }
     for entry in entries {
         index = index.next();
-        let known = common.log.term(index);
-        let is_known = known == Some(entry.term);
-        mutate!(is_known, KeepsWhatConflicts => known.is_some());
-        match known {
-            _ if is_known => continue,
+        let existing_term = common.log.term(index);
+        let is_duplicate = existing_term == Some(entry.term);
+        mutate!(is_duplicate, KeepsWhatConflicts => existing_term.is_some());
+        match existing_term {
+            _ if is_duplicate => continue,
             Some(_) if index <= common.commit => {
                 common.fault.get_or_insert(Fault::CommittedOverwritten { at: index });
                 return;
@@ -179,12 +180,12 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
 
 /// Checks what every honest leader guarantees, before the log changes.
 fn is_well_formed(append: &Append, entries: &[Entry]) -> bool {
-    let mut former = append.prev.term;
+    let mut previous = append.prev.term;
     for entry in entries {
-        if entry.term < former || entry.term > append.term {
+        if entry.term < previous || entry.term > append.term {
             return false;
         }
-        former = entry.term;
+        previous = entry.term;
     }
     let ids_agree = entries.iter().all(|entry| match &entry.payload {
         Payload::Genesis(genesis) => genesis.cluster == append.log,
@@ -201,7 +202,7 @@ fn is_well_formed(append: &Append, entries: &[Entry]) -> bool {
     ids_agree && begins_with_genesis && (append.prev.index > Index(0) || append.prev == EntryId::default())
 }
 
-fn confirm(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) {
+fn confirm_heartbeat(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) {
     common.raise_commit(heartbeat.commit);
     if let Some(fault) = heartbeat.verdict.and_then(|verdict| common.checkpoints.check(verdict)) {
         common.fault.get_or_insert(fault);
@@ -209,28 +210,28 @@ fn confirm(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) {
     }
     let compared = common.checkpoints.at(heartbeat.compare_at).map(|own| (own.at, own.hash));
     let confirmed = DurableMessage::Confirmed { term: common.term, round: heartbeat.round, compared };
-    common.send_after_ballot(from, confirmed);
+    common.send_durable_message(from, confirmed);
 }
 
 /// What a node has done with the request of a candidate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Hearing {
+pub(super) enum Screening {
     Refused,
     PreVoteGranted,
     /// [`vote`] has to answer.
-    Open,
+    NeedsVote,
 }
 
 /// Answers a pre-vote, and refuses a candidate that must not change the term.
-pub(super) fn hear_candidate(
+pub(super) fn screen_vote_request(
     common: &mut Common,
     role: &Role,
     from: &NodeId,
     incarnation: Incarnation,
     request: &VoteRequest,
-) -> Hearing {
+) -> Screening {
     if !common.accepts_from(from, incarnation, request.configuration) {
-        return Hearing::Refused;
+        return Screening::Refused;
     }
     let is_past = request.term < common.term;
     mutate!(is_past, VotesInPastTerm => false);
@@ -245,17 +246,17 @@ pub(super) fn hear_candidate(
             common.election.failover.refused_at = Some(common.now);
         }
         reply(common, from, request, false);
-        return Hearing::Refused;
+        return Screening::Refused;
     }
     let only_asks = request.pre;
     mutate!(only_asks, PreVoteIsVote => false);
     if !only_asks {
-        return Hearing::Open;
+        return Screening::NeedsVote;
     }
     // A pre-vote promises nothing.
     let is_granted = is_eligible(common, request);
     reply(common, from, request, is_granted);
-    if is_granted { Hearing::PreVoteGranted } else { Hearing::Refused }
+    if is_granted { Screening::PreVoteGranted } else { Screening::Refused }
 }
 
 /// Answers a request for a vote, after this node has entered its term.
@@ -263,7 +264,7 @@ pub(super) fn vote(common: &mut Common, from: &NodeId, incarnation: Incarnation,
     let granted = is_eligible(common, request) && common.may_vote_for(from, incarnation);
     if granted {
         common.cast_vote(from, incarnation);
-        common.rearm_election();
+        common.reset_election_timer();
     }
     reply(common, from, request, granted);
 }
@@ -281,7 +282,7 @@ fn may_pre_vote(common: &Common, from: &NodeId, incarnation: Incarnation, reques
 
 fn reply(common: &mut Common, from: &NodeId, request: &VoteRequest, granted: bool) {
     let term = if granted { request.term } else { common.term };
-    common.send_after_ballot(from, DurableMessage::VoteReply { term, pre: request.pre, granted });
+    common.send_durable_message(from, DurableMessage::VoteReply { term, pre: request.pre, granted });
 }
 
 /// The tests go through a complete decision table for votes.

@@ -25,7 +25,7 @@ pub(super) struct Lag {
 
 impl Lag {
     /// Ends and begins rounds at a heartbeat. `wanted` is what was committed at the heartbeat before.
-    pub(super) fn beat(&mut self, now: Instant, matched: Index, wanted: Index, timeout: Duration) {
+    pub(super) fn on_heartbeat(&mut self, now: Instant, matched: Index, wanted: Index, timeout: Duration) {
         let ended = self.round.take_if(|(goal, _)| matched >= *goal);
         self.is_short = ended.is_some_and(|(_, too_late)| now < too_late);
         if matched < wanted {
@@ -44,18 +44,18 @@ impl Leader {
     /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up from afar.
     pub(super) fn has_caught_up(&self, follower: &Follower) -> bool {
         let Progress { matched, lag, .. } = &follower.progress;
-        if *matched < self.first {
+        if *matched < self.first_index {
             return false;
         }
-        let has_caught_up = *matched >= self.committed_at_beat || lag.is_short();
-        mutate!(has_caught_up, FarFollowerNeverCounts => *matched >= self.committed_at_beat);
+        let has_caught_up = *matched >= self.commit_at_heartbeat || lag.is_short();
+        mutate!(has_caught_up, FarFollowerNeverCounts => *matched >= self.commit_at_heartbeat);
         has_caught_up
     }
 
     /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds during a round, too.
     pub(super) fn keeps_up(&self, follower: &Follower) -> bool {
         let Progress { matched, lag, .. } = &follower.progress;
-        self.has_caught_up(follower) || *matched >= self.first && lag.is_steady
+        self.has_caught_up(follower) || *matched >= self.first_index && lag.is_steady
     }
 }
 
@@ -68,7 +68,7 @@ mod tests {
         let (mut lag, heartbeat) = (Lag::default(), Duration::from_millis(50));
         (0..100u32).any(|beat| {
             let (now, wanted) = (Instant::ZERO + heartbeat * beat, 100 + u64::from(beat));
-            lag.beat(now, Index(wanted - behind), Index(wanted), heartbeat * 6);
+            lag.on_heartbeat(now, Index(wanted - behind), Index(wanted), heartbeat * 6);
             lag.is_short()
         })
     }
@@ -79,7 +79,7 @@ mod tests {
         let mut now = Instant::ZERO;
         let steady = [(0, 5), (5, 5), (5, 6), (5, 7), (5, 8), (6, 9), (9, 9)].map(|(matched, wanted)| {
             now = now + heartbeat;
-            lag.beat(now, Index(matched), Index(wanted), heartbeat * 2);
+            lag.on_heartbeat(now, Index(matched), Index(wanted), heartbeat * 2);
             lag.is_steady
         });
         assert_eq!(steady, [false, true, true, true, false, false, true]);

@@ -35,13 +35,13 @@ pub(super) struct Leader {
     /// The last durable entry of the own log.
     pub(super) own_matched: Index,
     /// The last entry for which that was already promised.
-    own_awaited: Index,
+    own_pending: Index,
     /// The first entry of this term. Before it is committed, no read is answered and no member is admitted.
-    pub(super) first: Index,
+    pub(super) first_index: Index,
     pub(super) heartbeat_at: Instant,
     /// The commit index at the last heartbeat. A follower that holds this entry has caught up.
-    pub(super) committed_at_beat: Index,
-    pub(super) began: Instant,
+    pub(super) commit_at_heartbeat: Index,
+    pub(super) elected_at: Instant,
     /// The last contact with admitted incarnations that another process with the same node id has replaced.
     pub(super) replaced_last_contact: SmallMap<NodeId, Instant>,
     pub(super) known_quorum: Option<KnownQuorum>,
@@ -60,7 +60,7 @@ pub(super) struct Leader {
     /// The time since which nothing has happened that delays a transfer to a preferred leader.
     pub(super) stable_since: Instant,
     /// The last time that a follower stored something new, or had nothing left to store.
-    pub(super) moved_at: Instant,
+    pub(super) last_progress_at: Instant,
     /// Followers that lost entries they had acknowledged. Their processes no longer count in this term.
     pub(super) lost_entries: SmallMap<NodeId, Progress>,
 }
@@ -82,11 +82,11 @@ impl Leader {
         let mut leader = Leader {
             followers: SmallMap::new(),
             own_matched: Index(0),
-            own_awaited: Index(0),
-            first: common.log.last().index.next(),
+            own_pending: Index(0),
+            first_index: common.log.last().index.next(),
             heartbeat_at: common.now + common.settings.heartbeat,
-            committed_at_beat: common.commit,
-            began: common.now,
+            commit_at_heartbeat: common.commit,
+            elected_at: common.now,
             replaced_last_contact: SmallMap::new(),
             known_quorum: None,
             rounds: Rounds::default(),
@@ -99,7 +99,7 @@ impl Leader {
             change: None,
             seats_in_order: None,
             stable_since: common.now,
-            moved_at: common.now,
+            last_progress_at: common.now,
             lost_entries: SmallMap::new(),
         };
         leader.append_first_entry(common);
@@ -112,7 +112,7 @@ impl Leader {
             // They have just voted, or will soon report another leader.
             follower.progress.last_contact = Some(common.now);
         }
-        leader.beat(common);
+        leader.heartbeat(common);
         leader
     }
 
@@ -131,8 +131,8 @@ impl Leader {
     }
 
     /// Stops leading. Requests that are not done end here.
-    pub(super) fn leave(&mut self, common: &mut Common) {
-        common.asked.reads.extend(self.rounds.give_up());
+    pub(super) fn step_down(&mut self, common: &mut Common) {
+        common.answers.reads.extend(self.rounds.give_up());
         self.fail_change(common);
     }
 
@@ -143,7 +143,7 @@ impl Leader {
     pub(super) fn link_up(&mut self, common: &Common, peer: &NodeId, incarnation: Incarnation) {
         self.seats_in_order = None;
         let configuration = common.configuration();
-        let former = self.remove_follower(peer);
+        let previous = self.remove_follower(peer);
         let is_lost = self.lost_entries.get(peer).is_some_and(|lost| lost.incarnation == incarnation);
         if !configuration.has_name(peer) || is_lost || !common.understands(peer) {
             return;
@@ -151,18 +151,19 @@ impl Leader {
         let mut matched = Index(0);
         // A new link alone does not show that the peer still follows this leader, so it is no contact.
         let mut last_contact = None;
-        if let Some(Follower { progress: former, .. }) = former {
-            let is_same_incarnation = former.incarnation == incarnation;
+        if let Some(Follower { progress: previous, .. }) = previous {
+            let is_same_incarnation = previous.incarnation == incarnation;
             if !is_same_incarnation {
-                self.replaced_last_contact.insert(peer.clone(), former.last_contact.unwrap_or(self.began));
+                self.replaced_last_contact
+                    .insert(peer.clone(), previous.last_contact.unwrap_or(self.elected_at));
             }
             mutate!(is_same_incarnation, MatchOutlivesLife => true);
             if is_same_incarnation {
-                matched = former.matched;
-                last_contact = former.last_contact;
+                matched = previous.matched;
+                last_contact = previous.last_contact;
             }
         }
-        let mut progress = Progress::new(incarnation, matched, self.first);
+        let mut progress = Progress::new(incarnation, matched, self.first_index);
         progress.last_contact = last_contact;
         let may_have_observed = common.settings.has_observers;
         mutate!(may_have_observed, ObserverGetsLogAgain => false);
@@ -170,7 +171,7 @@ impl Leader {
             progress.probe_from(common.log.last().index);
         }
         self.followers.insert(peer.clone(), Follower { linked: true, progress });
-        self.preference_linked(common, peer);
+        self.restart_stability_if_preferred(common, peer);
     }
 
     /// Removes a follower. Its last contact may have been that of the quorum.
@@ -219,7 +220,7 @@ impl Leader {
     /// Returns `true` if the admitted incarnation of a member, whose node id another process uses now, was
     /// silent for an election timeout.
     pub(super) fn is_replaced_silent(&self, common: &Common, id: &NodeId) -> bool {
-        let last_contact = self.replaced_last_contact.get(id).copied().unwrap_or(self.began);
+        let last_contact = self.replaced_last_contact.get(id).copied().unwrap_or(self.elected_at);
         common.now.since(last_contact) >= common.settings.election_timeout
     }
 
@@ -235,20 +236,20 @@ impl Leader {
     pub(super) fn tick(&mut self, common: &mut Common) {
         self.tick_transfer(common);
         if common.now >= self.heartbeat_at {
-            self.beat(common);
+            self.heartbeat(common);
             self.transfer_if_full(common);
             self.transfer_to_preferred(common);
         }
     }
 
     /// Returns a value for each follower, with the incarnation that is or was linked.
-    pub(super) fn each<'l, T>(
+    pub(super) fn map_followers<'l, T>(
         &'l self,
-        of: impl Fn(&Progress) -> T + Clone + 'l,
+        value_of: impl Fn(&Progress) -> T + Clone + 'l,
     ) -> impl Iterator<Item = (&'l NodeId, Incarnation, T)> + Clone {
         self.followers.iter().map(move |(id, follower)| {
             let progress = &follower.progress;
-            (id, progress.incarnation, of(progress))
+            (id, progress.incarnation, value_of(progress))
         })
     }
 
@@ -262,37 +263,37 @@ impl Leader {
             .filter(move |(id, progress)| configuration.counts(id, progress.incarnation))
     }
 
-    fn beat(&mut self, common: &mut Common) {
+    fn heartbeat(&mut self, common: &mut Common) {
         self.heartbeat_at = common.now + common.settings.heartbeat;
-        let wanted = core::mem::replace(&mut self.committed_at_beat, common.commit);
+        let previous_commit = core::mem::replace(&mut self.commit_at_heartbeat, common.commit);
         for Follower { progress, .. } in self.followers.values_mut() {
-            progress.lag.beat(common.now, progress.matched, wanted, common.patience.time);
+            progress.lag.on_heartbeat(common.now, progress.matched, previous_commit, common.patience.timeout);
         }
         if common.commit == common.log.last().index {
-            self.moved_at = common.now;
+            self.last_progress_at = common.now;
         }
-        self.comparison.beat(common.checkpoints.latest(), &common.id);
-        let then = common.now - common.settings.election_timeout;
+        self.comparison.on_heartbeat(common.checkpoints.latest(), &common.id);
+        let overdue_if_sent_by = common.now - common.settings.election_timeout;
         let mut overdue = None;
         for follower in self.followers.values_mut() {
-            follower.progress.ask_again(then);
-            overdue = overdue.max(follower.progress.overdue(then).filter(|_| follower.linked));
+            follower.progress.retry_overdue(overdue_if_sent_by);
+            overdue = overdue.max(follower.progress.overdue(overdue_if_sent_by).filter(|_| follower.linked));
         }
         let round = match (self.rounds.current(), overdue) {
             (Some(round), _) => round,
             // Any later round also answers the overdue one.
-            (None, Some(before)) if before < common.asked.last_round && !self.lease.is_wanted() => {
-                common.asked.last_round
+            (None, Some(before)) if before < common.last_round && !self.lease.is_enabled() => {
+                common.last_round
             }
-            (None, None) if !self.lease.is_wanted() => 0,
+            (None, None) if !self.lease.is_enabled() => 0,
             (None, _) => common.next_round(),
         };
-        self.ask_round(common, round);
+        self.send_heartbeats(common, round);
         self.permit_resets(common);
     }
 
-    pub(super) fn ask_round(&mut self, common: &mut Common, round: u64) {
-        self.lease.asked(round, common.now);
+    pub(super) fn send_heartbeats(&mut self, common: &mut Common, round: u64) {
+        self.lease.on_round_sent(round, common.now);
         let configuration = common.configuration().entry();
         for (peer, follower) in &mut self.followers {
             if !follower.linked {
@@ -300,10 +301,10 @@ impl Leader {
                 continue;
             }
             let progress = &mut follower.progress;
-            progress.asked_round = progress.asked_round.max(round);
+            progress.sent_round = progress.sent_round.max(round);
             let commit = common.commit.min(progress.matched);
             mutate!(commit, HeartbeatCommitUnclamped => common.commit);
-            progress.told_commit = progress.told_commit.max(commit);
+            progress.sent_commit = progress.sent_commit.max(commit);
             common.metrics.append_entries_sent += 1;
             let heartbeat = Heartbeat {
                 term: common.term,
@@ -320,16 +321,16 @@ impl Leader {
     /// Returns `true` if an entry of this term is committed. Then everything that was committed in earlier
     /// terms is applied here.
     pub(super) fn is_established(&self, common: &Common) -> bool {
-        common.commit >= self.first
+        common.commit >= self.first_index
     }
 
     /// Returns `true` if the entry at this index is from the present term.
     pub(super) fn has_appended(&self, index: Index) -> bool {
-        index >= self.first
+        index >= self.first_index
     }
 
     /// Returns `true` if the leader accepts proposals.
-    pub(super) fn is_open(&self, common: &Common) -> bool {
+    pub(super) fn accepts_proposals(&self, common: &Common) -> bool {
         self.transfer.is_none() && self.may_append(common)
     }
 
@@ -364,13 +365,13 @@ impl Leader {
     /// member.
     pub(super) fn await_own_entries(&mut self, common: &mut Common) {
         let last = common.log.last().index;
-        if last > self.own_awaited {
-            self.own_awaited = last;
+        if last > self.own_pending {
+            self.own_pending = last;
             common.acknowledge_own_entries_when_durable(last);
         }
     }
 
-    pub(super) fn own_entries_are_durable(&mut self, last: Index) {
+    pub(super) fn on_own_entries_durable(&mut self, last: Index) {
         self.own_matched = self.own_matched.max(last);
     }
 
@@ -388,50 +389,50 @@ impl Leader {
         if !follower.linked || progress.incarnation != incarnation {
             return Ok(());
         }
-        if common.is_beside_copy() && common.configuration().counts(from, incarnation) {
-            common.note_silence(progress.last_contact);
+        if common.expects_snapshot_transfer() && common.configuration().counts(from, incarnation) {
+            common.record_silence(progress.last_contact);
         }
         (progress.last_contact, progress.is_forwarding) = (Some(common.now), false);
         match *message {
             DurableMessage::Appended { matched, .. } => {
                 // A follower cannot hold more of our log than exists.
                 if matched <= common.log.last().index
-                    && progress.appended(matched, common.log.base().index, common.now)
+                    && progress.on_appended(matched, common.log.base().index, common.now)
                 {
-                    self.moved_at = common.now;
+                    self.last_progress_at = common.now;
                 }
             }
             DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let matched = progress.matched;
                 self.remove_follower(from);
-                self.lost_entries.insert(from.clone(), Progress::new(incarnation, matched, self.first));
+                self.lost_entries.insert(from.clone(), Progress::new(incarnation, matched, self.first_index));
                 return Err(CloseReason::WentBack { acknowledged: matched });
             }
             DurableMessage::Conflict { probed, hint, .. } => {
-                let meeting = common.log.last_not_above(hint).index;
+                let next_probe = common.log.last_not_above(hint).index;
                 if hint.index.min(common.log.last().index) > progress.matched && is(Mutant::NackAdvancesMatch)
                 {
                     progress.matched = hint.index.min(common.log.last().index);
                 }
-                if progress.conflicted(probed, meeting) {
+                if progress.on_conflict(probed, next_probe) {
                     common.metrics.append_entries_failed += 1;
                     common.metrics.append_entries_retries += 1;
                 }
             }
             DurableMessage::Confirmed { round: RECEIVING, .. } if !common.peers.full.contains(from) => {
-                (self.moved_at, progress.reports) = (common.now, progress.reports.wrapping_add(1));
+                (self.last_progress_at, progress.reports) = (common.now, progress.reports.wrapping_add(1));
             }
             DurableMessage::Confirmed { round, compared, .. } => {
-                if round <= progress.asked_round {
+                if round <= progress.sent_round {
                     progress.confirmed_round = progress.confirmed_round.max(round);
                 }
                 if let Some((at, hash)) = compared {
-                    self.compare(common, from, incarnation, at, hash);
+                    self.record_state_hash(common, from, incarnation, at, hash);
                 }
             }
             DurableMessage::Received { transfer_id, last, offset, .. } => {
                 if progress.received.replace((last, offset)) != Some((last, offset)) {
-                    self.moved_at = common.now;
+                    self.last_progress_at = common.now;
                 }
                 common.outbox.snapshots.push(SnapshotMessage::Received {
                     from: from.clone(),
@@ -445,7 +446,7 @@ impl Leader {
         Ok(())
     }
 
-    fn compare(
+    fn record_state_hash(
         &mut self,
         common: &mut Common,
         from: &NodeId,
@@ -458,12 +459,12 @@ impl Leader {
             return;
         }
         common.metrics.hashes_compared += 1;
-        let members = common.configuration().len();
-        if let Some(verdict) = self.comparison.report(from, at, hash, members)
+        let voters = common.configuration().len();
+        if let Some(verdict) = self.comparison.report(from, at, hash, voters)
             && let Some(fault) = common.checkpoints.check(verdict)
         {
             // The other members need the result before this node halts.
-            self.beat(common);
+            self.heartbeat(common);
             common.fault.get_or_insert(fault);
         }
     }
@@ -507,8 +508,8 @@ impl Leader {
     /// Returns the last entry that a majority holds durably.
     fn held_by_majority(&self, common: &Common) -> Option<Index> {
         let configuration = common.configuration();
-        let own = core::iter::once((&common.id, common.own, self.own_matched));
-        let matched = self.each(|progress| progress.matched).chain(own);
+        let own = core::iter::once((&common.id, common.incarnation, self.own_matched));
+        let matched = self.map_followers(|progress| progress.matched).chain(own);
         let held = reached(configuration.halves(), matched.clone());
         mutate!(held, CommitsWithOneTooFew => nearly_reached(configuration.halves(), matched.clone()));
         mutate!(held, RemovedLeaderCounts => {
@@ -546,7 +547,8 @@ fn new_genesis(common: &mut Common) -> Genesis {
     let cluster = ClusterId(common.prng.next_u128());
     let configuration = common.configuration();
     let seat = |id: &NodeId| {
-        let bound = if *id == common.id { Some(common.own) } else { common.peers.links.get(id).copied() };
+        let bound =
+            if *id == common.id { Some(common.incarnation) } else { common.peers.links.get(id).copied() };
         let listed = common.known.listed.iter().find(|(listed, _)| listed == id).map(|(_, address)| address);
         let address = common.known.announced.get(id).or(listed).cloned();
         Seat { id: id.clone(), bound, address }

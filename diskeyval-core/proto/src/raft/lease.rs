@@ -25,42 +25,42 @@ pub(super) struct Lease {
     /// How long a confirmed round is valid; `None` without leases.
     length: Option<Duration>,
     /// Rounds without a majority yet, and when each was first sent, the oldest first.
-    asked: VecDeque<(u64, Instant)>,
+    unconfirmed: VecDeque<(u64, Instant)>,
     /// The last round that was sent.
-    last: u64,
+    last_round: u64,
     /// When the last round that a majority has confirmed was sent.
     since: Option<Instant>,
 }
 
 impl Lease {
     pub(super) fn new(length: Option<Duration>) -> Lease {
-        Lease { length, asked: VecDeque::new(), last: 0, since: None }
+        Lease { length, unconfirmed: VecDeque::new(), last_round: 0, since: None }
     }
 
     /// Returns `true` if rounds have to be numbered, so that confirmations can extend the lease.
-    pub(super) fn is_wanted(&self) -> bool {
+    pub(super) fn is_enabled(&self) -> bool {
         self.length.is_some()
     }
 
     /// Notes that a round is sent. If it is sent again, the first time counts.
-    pub(super) fn asked(&mut self, round: u64, now: Instant) {
+    pub(super) fn on_round_sent(&mut self, round: u64, now: Instant) {
         let Some(length) = self.length else { return };
-        if round > self.last {
-            self.last = round;
-            self.asked.push_back((round, now));
+        if round > self.last_round {
+            self.last_round = round;
+            self.unconfirmed.push_back((round, now));
         }
         // Older rounds cannot extend the lease any more.
-        while self.asked.pop_front_if(|(_, at)| now.since(*at) >= length).is_some() {}
+        while self.unconfirmed.pop_front_if(|(_, at)| now.since(*at) >= length).is_some() {}
     }
 
     /// Returns `true` if a confirmed round could extend the lease.
     pub(super) fn awaits_confirmation(&self) -> bool {
-        !self.asked.is_empty()
+        !self.unconfirmed.is_empty()
     }
 
     /// Notes that a majority has confirmed all rounds up to this one.
-    pub(super) fn confirmed(&mut self, round: u64, now: Instant) {
-        while let Some((_, at)) = self.asked.pop_front_if(|(asked, _)| *asked <= round) {
+    pub(super) fn on_round_confirmed(&mut self, round: u64, now: Instant) {
+        while let Some((_, at)) = self.unconfirmed.pop_front_if(|(sent, _)| *sent <= round) {
             mutate!(at, LeaseFromAnswers => now);
             self.since = self.since.max(Some(at));
         }
@@ -100,18 +100,18 @@ mod tests {
     fn a_lease_starts_when_its_round_was_first_sent() {
         let mut lease = Lease::new(Some(Duration::from_millis(270)));
         assert!(!lease.holds(at(0)));
-        lease.asked(5, at(100));
-        lease.asked(5, at(150));
-        lease.asked(6, at(200));
+        lease.on_round_sent(5, at(100));
+        lease.on_round_sent(5, at(150));
+        lease.on_round_sent(6, at(200));
         assert!(!lease.holds(at(200)), "nobody has confirmed anything");
-        lease.confirmed(5, at(260));
+        lease.on_round_confirmed(5, at(260));
         assert!(lease.holds(at(369)) && !lease.holds(at(370)));
-        lease.confirmed(6, at(260));
+        lease.on_round_confirmed(6, at(260));
         assert!(lease.holds(at(469)) && !lease.holds(at(470)));
         // This round is confirmed after its validity has ended.
-        lease.asked(7, at(500));
-        lease.asked(8, at(770));
-        lease.confirmed(7, at(771));
+        lease.on_round_sent(7, at(500));
+        lease.on_round_sent(8, at(770));
+        lease.on_round_confirmed(7, at(771));
         assert!(!lease.holds(at(771)));
     }
 
@@ -120,30 +120,30 @@ mod tests {
     fn a_repeated_round_counts_from_the_first_time() {
         let mut lease = Lease::new(Some(Duration::from_millis(150)));
         for then in [5, 200, 250] {
-            lease.asked(7, at(then));
+            lease.on_round_sent(7, at(then));
         }
-        lease.confirmed(7, at(260));
+        lease.on_round_confirmed(7, at(260));
         assert!(!lease.holds(at(261)));
     }
 
     #[test]
     fn a_lease_ends_for_good_with_timeout_now() {
         let mut lease = Lease::new(Some(Duration::from_millis(270)));
-        lease.asked(1, at(0));
-        lease.confirmed(1, at(10));
+        lease.on_round_sent(1, at(0));
+        lease.on_round_confirmed(1, at(10));
         assert!(lease.holds(at(20)));
         lease.end();
         assert!(!lease.holds(at(20)));
-        lease.asked(2, at(30));
-        lease.confirmed(2, at(40));
+        lease.on_round_sent(2, at(30));
+        lease.on_round_confirmed(2, at(40));
         assert!(!lease.holds(at(40)));
     }
 
     #[test]
     fn without_the_option_there_is_no_lease() {
         let mut lease = Lease::new(None);
-        lease.asked(1, at(0));
-        lease.confirmed(1, at(10));
+        lease.on_round_sent(1, at(0));
+        lease.on_round_confirmed(1, at(10));
         assert!(!lease.holds(at(10)));
     }
 }

@@ -3,7 +3,7 @@
 //! 1. Indexes are contiguous from the entry after `base` on, and terms never decrease. Entries up to `base`
 //!    are compacted: they are applied, and a snapshot contains their effect.
 //! 2. The first entry is a genesis. Only copies of it can stand between it and the first ordinary entry.
-//! 3. `fresh` holds the decoded entries after `taken`, until they are applied. `base <= taken <= last`.
+//! 3. `decoded` holds the decoded entries after `taken`, until they are applied. `base <= taken <= last`.
 //! 4. Compacted entries have no term, except for `base` itself. So a missing entry never equals another
 //!    one.
 
@@ -18,7 +18,7 @@ use crate::types::entry::OVERHEAD;
 use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, state_bytes, touch};
 
 /// The most room that is kept for decoded entries while there are none. After a restart, the whole log is decoded.
-const FRESH_ROOM: usize = 8192;
+const MAX_IDLE_CAPACITY: usize = 8192;
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Log {
@@ -27,7 +27,7 @@ pub(crate) struct Log {
     /// The last entry; zero if there is none.
     last: EntryId,
     entries: Segments<Stored>,
-    fresh: VecDeque<Payload>,
+    decoded: VecDeque<Payload>,
     taken: Index,
     /// The size of all entries in memory, and of those among them that were taken to be applied.
     bytes: usize,
@@ -40,7 +40,7 @@ pub(crate) struct Log {
     total_weight: u64,
     genesis: Option<Genesis>,
     /// All entries up to this index are copies of the genesis.
-    geneses: Index,
+    last_genesis: Index,
     /// Each level above the first that the log has reached, ascending, with its first entry. That is a later one if the first is
     /// compacted.
     levels: Vec<(Level, Index)>,
@@ -80,7 +80,7 @@ impl Log {
     }
 
     /// Returns the position of an entry in `entries`.
-    fn place(&self, index: Index) -> Option<usize> {
+    fn position(&self, index: Index) -> Option<usize> {
         usize::try_from(index.0.checked_sub(self.base.index.0)?.checked_sub(1)?).ok()
     }
 
@@ -96,7 +96,7 @@ impl Log {
         if index < self.base.index && is(Mutant::ReleasedIsTermZero) {
             return Some(Term(0));
         }
-        self.entries.get(self.place(index)?).map(|entry| entry.term)
+        self.entries.get(self.position(index)?).map(|entry| entry.term)
     }
 
     pub(crate) fn holds(&self, entry: EntryId) -> bool {
@@ -115,8 +115,8 @@ impl Log {
         match &entry.payload {
             Payload::Genesis(genesis) => {
                 self.genesis.get_or_insert_with(|| genesis.clone());
-                if self.geneses == last {
-                    self.geneses = last.next();
+                if self.last_genesis == last {
+                    self.last_genesis = last.next();
                 }
             }
             Payload::Noop
@@ -132,7 +132,7 @@ impl Log {
         }
         self.last = EntryId { index: last.next(), term: entry.term };
         self.entries.push(Stored { term: entry.term, bytes: entry.bytes });
-        self.untaken_growth += self.fresh.push_back_mut(entry.payload).most_growth();
+        self.untaken_growth += self.decoded.push_back_mut(entry.payload).most_growth();
         last.next()
     }
 
@@ -143,11 +143,11 @@ impl Log {
             if let Some(entry) = self.entries.pop() {
                 self.bytes -= entry.size();
             }
-            self.untaken_growth -= self.fresh.pop_back().map_or(0, |payload| payload.most_growth());
+            self.untaken_growth -= self.decoded.pop_back().map_or(0, |payload| payload.most_growth());
             self.last = self.find_last();
         }
         self.levels.retain(|(_, first)| *first <= index);
-        self.geneses = self.geneses.min(self.last().index);
+        self.last_genesis = self.last_genesis.min(self.last().index);
         if self.last() == EntryId::default() {
             self.genesis = None;
         }
@@ -169,7 +169,7 @@ impl Log {
     /// snapshot's cluster.
     pub(crate) fn reset(&mut self, (base, level): (EntryId, Level), genesis: Genesis) {
         if self.last().index > base.index && is(Mutant::InstallKeepsLog) {
-            self.pass_over(base);
+            self.reset_keeping_tail(base);
             return;
         }
         let total_taken_bytes = self.total_taken_bytes;
@@ -185,7 +185,7 @@ impl Log {
     }
 
     /// Only for a mutant: keeps the entries after `base`, even if they conflict with the snapshot.
-    fn pass_over(&mut self, base: EntryId) {
+    fn reset_keeping_tail(&mut self, base: EntryId) {
         while self.taken < base.index && self.take_next(base.index).is_some() {}
         self.release(base.index);
         self.base.term = base.term;
@@ -198,13 +198,13 @@ impl Log {
         if index > up_to {
             return None;
         }
-        let payload = self.fresh.pop_front()?;
+        let payload = self.decoded.pop_front()?;
         self.untaken_growth -= payload.most_growth();
-        if self.fresh.is_empty() && self.fresh.capacity() > FRESH_ROOM {
-            self.fresh.shrink_to(FRESH_ROOM);
+        if self.decoded.is_empty() && self.decoded.capacity() > MAX_IDLE_CAPACITY {
+            self.decoded.shrink_to(MAX_IDLE_CAPACITY);
         }
 
-        let size = self.place(index).and_then(|at| self.entries.get(at)).map_or(0, Stored::size);
+        let size = self.position(index).and_then(|at| self.entries.get(at)).map_or(0, Stored::size);
         self.taken_bytes += size;
         if index != up_to && is(Mutant::UncommittedBytesLeak) {
             self.taken_bytes -= size;
@@ -220,7 +220,7 @@ impl Log {
     /// Returns the entries to be taken next, if their index is at most `up_to`.
     pub(crate) fn next_up_to(&self, up_to: Index) -> impl Iterator<Item = &Payload> {
         let count = usize::try_from(up_to.0.saturating_sub(self.taken.0)).unwrap_or(usize::MAX);
-        self.fresh.iter().take(count)
+        self.decoded.iter().take(count)
     }
 
     /// Returns encoded entries from an index on: as many as fit, but at least one if there is one.
@@ -235,7 +235,7 @@ impl Log {
 
     /// Returns the encoded entries from an index on.
     pub(crate) fn entries(&self, from: Index) -> impl Iterator<Item = &Bytes> + Clone {
-        let start = self.place(from).unwrap_or(self.entries.len());
+        let start = self.position(from).unwrap_or(self.entries.len());
         self.entries.from(start).map(|entry| &entry.bytes)
     }
 
@@ -253,11 +253,11 @@ impl Log {
     /// Returns the index up to which the log can be compacted, so that at most `keep` bytes of entries
     /// remain before `last`.
     pub(crate) fn tail_of(&self, last: Index, keep: u64) -> Index {
-        let Some(place) = self.place(last).filter(|_| self.bytes as u64 > keep) else {
+        let Some(position) = self.position(last).filter(|_| self.bytes as u64 > keep) else {
             return self.base.index;
         };
         let mut kept = 0;
-        let held = (0..=place).rev().take_while(|at| {
+        let held = (0..=position).rev().take_while(|at| {
             kept += self.entries.get(*at).map_or(0, Stored::size) as u64;
             kept <= keep
         });
@@ -311,13 +311,13 @@ impl Log {
 
     /// Returns `true` if the log contains, or contained, an entry other than the genesis.
     pub(crate) fn is_bootstrapped(&self) -> bool {
-        self.last().index > self.geneses
+        self.last().index > self.last_genesis
     }
 
     /// Returns `true` if an entry other than the genesis was taken. Before that, there is no state to
     /// snapshot.
     pub(crate) fn has_state(&self) -> bool {
-        self.taken > self.geneses
+        self.taken > self.last_genesis
     }
 }
 

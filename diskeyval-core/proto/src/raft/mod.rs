@@ -76,7 +76,7 @@ pub(crate) struct Raft {
     common: Common,
     role: Role,
     /// Set while this node, as a follower, tries to replace a leader whose link has broken.
-    turns: Option<failover::Turns>,
+    failover_turns: Option<failover::FailoverTurns>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -102,7 +102,7 @@ enum Transition {
 
 /// The largest accepted distance of a received term from our own. Honest nodes stay far below it: one
 /// election per millisecond would take seven weeks.
-const MAX_LEAP: u64 = 1 << 32;
+const MAX_TERM_LEAP: u64 = 1 << 32;
 
 /// The proposal cannot be accepted now: this node does not lead, is transferring leadership, or the cluster
 /// is not bootstrapped.
@@ -110,14 +110,14 @@ const MAX_LEAP: u64 = 1 << 32;
 pub(crate) struct NotNow;
 
 impl Raft {
-    pub(crate) fn new(settings: &Settings, own: Incarnation, prng: Prng) -> Raft {
-        Raft { common: Common::new(settings, own, prng), role: Role::Follower, turns: None }
+    pub(crate) fn new(settings: &Settings, incarnation: Incarnation, prng: Prng) -> Raft {
+        Raft { common: Common::new(settings, incarnation, prng), role: Role::Follower, failover_turns: None }
     }
 
     /// Starts the timers.
     pub(crate) fn begin(&mut self, now: Instant) {
         self.common.now = now;
-        self.common.rearm_election();
+        self.common.reset_election_timer();
         // A node stores the term of a leader before it answers it, and perhaps before it stores any entry.
         let may_have_promised = self.common.term > Term(0);
         mutate!(may_have_promised, PromiseLostWithEmptyLog => self.common.log.last().index > Index(0));
@@ -136,16 +136,16 @@ impl Raft {
         self.advance_clock(now);
         self.common.wake_storage();
         let Role::Leader(leader) = &mut self.role else { return };
-        let lost = leader.has_lost_its_quorum(&self.common);
-        if lost {
+        let has_lost_quorum = leader.has_lost_its_quorum(&self.common);
+        if has_lost_quorum {
             self.common.metrics.quorum_lost += 1;
             self.common.patience.lost_quorum_at = Some(now);
         }
-        let is_stuck = !lost && leader.is_stuck(&self.common);
+        let is_stuck = !has_lost_quorum && leader.is_stuck(&self.common);
         self.common.election.steps_aside |= is_stuck;
         // A leader that cannot store anything steps down, so that another node can lead.
-        if lost || is_stuck || self.common.disk_is_stalled() {
-            self.common.note_lost_term();
+        if has_lost_quorum || is_stuck || self.common.is_disk_stalled() {
+            self.common.record_lost_term();
             self.transition(Transition::Follow(self.common.term, None));
         }
     }
@@ -157,7 +157,7 @@ impl Raft {
             return;
         }
         let next = if self.common.now < self.common.election.election_at {
-            self.take_turn()
+            self.take_failover_turn()
         } else {
             self.on_election_timeout()
         };
@@ -167,17 +167,17 @@ impl Raft {
     /// Starts a pre-vote, or postpones it while the disk lags.
     fn on_election_timeout(&mut self) -> Option<Transition> {
         let common = &mut self.common;
-        if !common.ballot_is_durable() || common.disk_is_stalled() {
+        if !common.is_hard_state_durable() || common.is_disk_stalled() {
             // If the term increased again, no vote might ever become durable before its term is over.
             common.election.election_at = common.now + common.settings.heartbeat;
-            self.turns = None;
+            self.failover_turns = None;
             return None;
         }
         if is(Mutant::NoPreVote) {
             return Some(Transition::Campaign(false));
         }
         if common.leader.as_ref().is_some_and(|leader| common.peers.links.contains_key(leader)) {
-            common.note_lost_term();
+            common.record_lost_term();
         }
         Some(Transition::PreCampaign)
     }
@@ -199,21 +199,21 @@ impl Raft {
 
     /// Returns when the next timer is due.
     pub(crate) fn deadline(&self) -> Deadline {
-        let own = match &self.role {
+        let role_deadline = match &self.role {
             Role::Follower | Role::Candidate(_) => {
                 Deadline { at: self.common.election.election_at, why: Timer::Election }
-                    .or(self.turns.as_ref().map(|turns| turns.next_at), Timer::Election)
-                    .or(self.measures_at(), Timer::Heartbeat)
+                    .or(self.failover_turns.as_ref().map(|turns| turns.next_at), Timer::Election)
+                    .or(self.next_measurement_at(), Timer::Heartbeat)
             }
             Role::Leader(leader) => leader.deadline(&self.common),
         };
         let stalls = self.is_leader().then(|| self.common.disk_stalls_at()).flatten();
-        own.or(stalls, Timer::Disk).or(self.common.storage_deadline(), Timer::Disk)
+        role_deadline.or(stalls, Timer::Disk).or(self.common.storage_deadline(), Timer::Disk)
     }
 
     /// Stores the leader priority of a peer whose link is about to come up.
     pub(crate) fn note_priority(&mut self, peer: &NodeId, priority: u8) {
-        self.common.preference.others.insert(peer.clone(), priority);
+        self.common.preference.priorities.insert(peer.clone(), priority);
     }
 
     /// Stores the address that a peer reports. Its link is about to come up.
@@ -226,7 +226,7 @@ impl Raft {
 
     /// A link to a member is up.
     pub(crate) fn link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
-        self.common.is_linked_to(peer, incarnation);
+        self.common.set_peer_incarnation(peer, incarnation);
         self.common.peers.without_lease_reads.remove(peer);
         // The first report of a copy comes seconds after the link to its receiver.
         if self.configuration().has_learners() && !self.configuration().counts(peer, incarnation) {
@@ -249,35 +249,37 @@ impl Raft {
         if let Role::Leader(leader) = &mut self.role {
             leader.link_down(&mut self.common, peer);
         }
-        self.common.asked.reads.retain(|(requester, _)| !requester.is_peer(peer));
-        self.common.asked.failed_transfers.retain(|(requester, _)| !requester.is_peer(peer));
-        self.common.asked.changed.retain(|(requester, _)| !requester.is_peer(peer));
+        self.common.answers.reads.retain(|(requester, _)| !requester.is_peer(peer));
+        self.common.answers.failed_transfers.retain(|(requester, _)| !requester.is_peer(peer));
+        self.common.answers.changes.retain(|(requester, _)| !requester.is_peer(peer));
     }
 
     /// Handles a message. An error means that the sender violated the protocol, and its link has to be
     /// closed.
     pub(crate) fn receive(&mut self, from: &NodeId, message: Received) -> Result<(), CloseReason> {
         let Some(&incarnation) = self.common.peers.links.get(from) else { return Ok(()) };
-        if message.term().0 > self.common.term.0.saturating_add(MAX_LEAP) {
+        if message.term().0 > self.common.term.0.saturating_add(MAX_TERM_LEAP) {
             return Err(CloseReason::Malformed);
         }
         let next = match message {
             Received::LeaderMessage(message, entries) => {
-                match follower::check(&mut self.common, from, incarnation, &message, &entries)? {
+                match follower::check_leader_message(&mut self.common, from, incarnation, &message, &entries)?
+                {
                     follower::Acceptance::Ignore => return Ok(()),
-                    follower::Acceptance::OurLeader => self.turns = None,
+                    follower::Acceptance::OurLeader => self.failover_turns = None,
                     follower::Acceptance::Follow(transition) => self.follow_up(Some(transition)),
                 }
                 follower::receive_leader_message(&mut self.common, from, message, entries)
             }
             Received::DurableMessage(DurableMessage::VoteRequest(request)) => {
-                match follower::hear_candidate(&mut self.common, &self.role, from, incarnation, &request) {
-                    follower::Hearing::Refused => {}
-                    follower::Hearing::PreVoteGranted => self.give_way(from, &request),
-                    follower::Hearing::Open => {
+                match follower::screen_vote_request(&mut self.common, &self.role, from, incarnation, &request)
+                {
+                    follower::Screening::Refused => {}
+                    follower::Screening::PreVoteGranted => self.give_way(from, &request),
+                    follower::Screening::NeedsVote => {
                         let is_later = request.term > self.common.term;
                         if is_later && !request.handed_over && !self.common.election.failover.is_released {
-                            self.common.note_lost_term();
+                            self.common.record_lost_term();
                         }
                         self.follow_up(is_later.then_some(Transition::Follow(request.term, None)));
                         follower::vote(&mut self.common, from, incarnation, &request);
@@ -306,7 +308,7 @@ impl Raft {
         }
         match (&mut self.role, message) {
             (Role::Candidate(candidate), DurableMessage::VoteReply { term, pre, granted: true }) => {
-                Ok(candidate.granted(&self.common, from, incarnation, term, pre))
+                Ok(candidate.count_vote(&self.common, from, incarnation, term, pre))
             }
             (Role::Follower, DurableMessage::VoteReply { term, pre: true, granted: true }) => {
                 Ok(self.count_pre_vote(from, incarnation, term))
@@ -322,7 +324,7 @@ impl Raft {
     /// Appends an entry to the log. Only a leader can do that.
     pub(crate) fn propose(&mut self, payload: Payload) -> Result<Index, NotNow> {
         match &mut self.role {
-            Role::Leader(leader) if leader.is_open(&self.common) => {
+            Role::Leader(leader) if leader.accepts_proposals(&self.common) => {
                 Ok(leader.append(&mut self.common, payload))
             }
             _ => Err(NotNow),
@@ -332,7 +334,7 @@ impl Raft {
     /// Appends an entry with the time. Unlike other entries, this is possible in a leadership transfer until `TimeoutNow` is sent.
     pub(crate) fn propose_tick(&mut self, time: u64) -> Result<Index, NotNow> {
         match &mut self.role {
-            Role::Leader(leader) if leader.may_append(&self.common) && !leader.has_told_successor() => {
+            Role::Leader(leader) if leader.may_append(&self.common) && !leader.has_sent_timeout_now() => {
                 Ok(leader.append(&mut self.common, Payload::Tick(time)))
             }
             _ => Err(NotNow),
@@ -351,7 +353,7 @@ impl Raft {
 
     /// Returns `true` if a proposal would be accepted now.
     pub(crate) fn takes_proposals(&self) -> bool {
-        matches!(&self.role, Role::Leader(leader) if leader.is_open(&self.common))
+        matches!(&self.role, Role::Leader(leader) if leader.accepts_proposals(&self.common))
     }
 
     /// Requests a read index: one that reflects every write acknowledged before now. [`Raft::take_reads`]
@@ -367,13 +369,13 @@ impl Raft {
 
     /// Returns `true` if there are results of reads, leadership transfers or membership changes to report.
     pub(crate) fn has_answers(&self) -> bool {
-        let asked = &self.common.asked;
-        !(asked.reads.is_empty() && asked.failed_transfers.is_empty() && asked.changed.is_empty())
+        let answers = &self.common.answers;
+        !(answers.reads.is_empty() && answers.failed_transfers.is_empty() && answers.changes.is_empty())
     }
 
     /// Returns the requesters with their read index. `None` means that they have to ask another leader.
     pub(crate) fn take_reads(&mut self) -> impl Iterator<Item = (Requester, Option<Index>)> + '_ {
-        self.common.asked.reads.drain(..)
+        self.common.answers.reads.drain(..)
     }
 
     /// Transfers leadership to the most up-to-date follower. Returns `true` if there is one.
@@ -399,7 +401,7 @@ impl Raft {
 
     /// Returns the requesters of leadership transfers that failed, and the reasons.
     pub(crate) fn take_failed_transfers(&mut self) -> impl Iterator<Item = (Requester, TransferError)> + '_ {
-        self.common.asked.failed_transfers.drain(..)
+        self.common.answers.failed_transfers.drain(..)
     }
 
     /// Returns `true` if a leadership transfer is in progress.
@@ -415,10 +417,10 @@ impl Raft {
         if let Role::Leader(leader) = &mut self.role {
             leader.await_own_entries(&mut self.common);
         }
-        let mut moved = false;
+        let mut has_released = false;
         let durable = self.common.durable();
         while let Some(claim) = self.common.release_next(&durable) {
-            moved = true;
+            has_released = true;
             let next = match (claim, &mut self.role) {
                 (Claim::ToPeer(to, incarnation, _), _) if self.common.is_replaced(&to, incarnation) => None,
                 (Claim::ToPeer(to, _, message), _) => {
@@ -426,11 +428,11 @@ impl Raft {
                     None
                 }
                 (Claim::OwnVote(term), Role::Candidate(candidate)) => {
-                    let (id, own) = (self.common.id.clone(), self.common.own);
-                    candidate.granted(&self.common, &id, own, term, candidate.is_pre())
+                    let (id, own) = (self.common.id.clone(), self.common.incarnation);
+                    candidate.count_vote(&self.common, &id, own, term, candidate.is_pre())
                 }
                 (Claim::OwnEntries(term, last), Role::Leader(leader)) if term == self.common.term => {
-                    leader.own_entries_are_durable(last);
+                    leader.on_own_entries_durable(last);
                     None
                 }
                 (Claim::OwnVote(_) | Claim::OwnEntries(..), _) => None,
@@ -441,7 +443,7 @@ impl Raft {
             leader.settle(&mut self.common);
         }
         self.leave_if_removed();
-        moved || before != (self.common.commit, self.common.log.last())
+        has_released || before != (self.common.commit, self.common.log.last())
     }
 
     /// Returns role, term and last entry. While none of them changes, a turn only replicates, commits and
@@ -469,16 +471,16 @@ impl Raft {
     fn transition(&mut self, to: Transition) -> Option<Transition> {
         let common = &mut self.common;
         if let Role::Leader(leader) = &mut self.role {
-            leader.leave(common);
+            leader.step_down(common);
         }
         let (role, next) = match to {
             Transition::Follow(term, leader) => {
-                common.enter(term, leader);
+                common.enter_term(term, leader);
                 (Role::Follower, None)
             }
             Transition::PreCampaign | Transition::Campaign(_) if !common.may_campaign() => {
                 common.election.found_no_leader = !common.peers.links.is_empty();
-                common.enter(common.term, None);
+                common.enter_term(common.term, None);
                 common.election.election_at =
                     common.election.election_at.max(common.now + common.settings.heartbeat);
                 (Role::Follower, None)
@@ -498,9 +500,9 @@ impl Raft {
                 (Role::Leader(alloc::boxed::Box::new(Leader::new(common))), None)
             }
         };
-        (self.role, self.turns) = (role, None);
+        (self.role, self.failover_turns) = (role, None);
         if self.is_leader() {
-            self.note_election();
+            self.on_election_won();
         }
         next
     }
@@ -557,7 +559,7 @@ impl Raft {
     pub(crate) fn note_applied(&mut self, checkpoint: Option<Checkpoint>) {
         self.common.metrics.commits_applied += 1;
         if let Some(checkpoint) = checkpoint {
-            self.common.checkpoints.note(checkpoint);
+            self.common.checkpoints.record(checkpoint);
         }
     }
 

@@ -28,10 +28,10 @@ impl Raft {
             Role::Follower
                 if common.leader.as_ref() == Some(from) && is_due(common.election.leader_contact) =>
             {
-                self.turns = None;
-                common.hears_leader(from);
-                common.rearm_election();
-                common.send_after_ballot(
+                self.failover_turns = None;
+                common.record_leader_contact(from);
+                common.reset_election_timer();
+                common.send_durable_message(
                     from,
                     DurableMessage::Confirmed { term: common.term, round: RECEIVING, compared: None },
                 );
@@ -43,7 +43,7 @@ impl Raft {
                 {
                     // A follower that answers heartbeats has no acknowledgement waiting.
                     if core::mem::replace(&mut follower.progress.is_forwarding, true) {
-                        leader.moved_at = common.now;
+                        leader.last_progress_at = common.now;
                     }
                     follower.progress.last_contact = Some(common.now);
                 }

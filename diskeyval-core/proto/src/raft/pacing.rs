@@ -21,10 +21,10 @@ use crate::types::{Index, Instant};
 const PAUSE: Duration = Duration::from_millis(2);
 
 /// How many entries are held at most. A follower that gets more at once is busy for so long that it delays other threads.
-const MOST_HELD: u64 = 192;
+const MAX_HELD_ENTRIES: u64 = 192;
 
 /// Pacing begins after so many commits, each within the pause after the one before.
-const BUSY: u8 = 8;
+const BUSY_COMMITS: u8 = 8;
 
 /// How closely commits have followed each other.
 #[derive(Clone, Debug, Default, Hash)]
@@ -39,8 +39,7 @@ pub(super) struct Pacing {
 impl Pacing {
     /// Returns `true` if the entries up to `last` have to wait before they are sent to a follower.
     pub(super) fn holds(&self, progress: &mut Progress, last: Index, now: Instant) -> bool {
-        let streams =
-            matches!(progress.replication, Replication::Stream { next, .. } if last.0 < next.0 + MOST_HELD);
+        let streams = matches!(progress.replication, Replication::Stream { next, .. } if last.0 < next.0 + MAX_HELD_ENTRIES);
         if !(progress.is_spare && streams && now < self.until) {
             return false;
         }
@@ -65,7 +64,7 @@ impl Leader {
         *until = common.now + PAUSE;
         let mut halves = common.configuration().halves();
         // If the own disk is the slowest one, or voters change, every follower counts.
-        let is_paced = *commits >= BUSY && self.own_matched >= common.commit && common.is_voter();
+        let is_paced = *commits >= BUSY_COMMITS && self.own_matched >= common.commit && common.is_voter();
         let voters = halves.next().filter(|_| is_paced && halves.next().is_none());
         let mut needed = voters.map_or(0, |voters| voters.quorum() - 1);
         for (id, follower) in &mut self.followers {

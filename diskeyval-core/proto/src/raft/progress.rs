@@ -15,7 +15,7 @@ pub(crate) struct Progress {
     pub(crate) replication: Replication,
     pub(super) lag: Lag,
     /// The highest commit index that was sent.
-    pub(crate) told_commit: Index,
+    pub(crate) sent_commit: Index,
     /// The follower waits until this entry is committed.
     pub(crate) awaited: Index,
     /// The last commit did not need this follower (`pacing.rs`).
@@ -27,7 +27,7 @@ pub(crate) struct Progress {
     /// The last contact was a forwarded write, and no answer (`narrow_links.rs`).
     pub(super) is_forwarding: bool,
     /// The highest round that was sent on this link.
-    pub(crate) asked_round: u64,
+    pub(crate) sent_round: u64,
     /// The highest round that the follower has confirmed on this link.
     pub(crate) confirmed_round: u64,
     /// The last reported progress of a snapshot transfer.
@@ -78,13 +78,13 @@ impl Progress {
             matched,
             replication: Replication::Probe { next, asked: None },
             lag: Lag::default(),
-            told_commit: Index(0),
+            sent_commit: Index(0),
             awaited: Index(0),
             is_spare: false,
             held_until: None,
             last_contact: None,
             is_forwarding: false,
-            asked_round: 0,
+            sent_round: 0,
             confirmed_round: 0,
             received: None,
             reports: 0,
@@ -125,13 +125,13 @@ impl Progress {
 
     /// Returns the mark for a message that is sent now.
     pub(crate) fn sent(&self, now: Instant) -> Sent {
-        Sent { at: now, round: self.asked_round }
+        Sent { at: now, round: self.sent_round }
     }
 
     /// Handles an acknowledgement up to `matched`. `base` is the last compacted entry. Returns `true` if
     /// the follower has made progress.
-    pub(crate) fn appended(&mut self, matched: Index, base: Index, now: Instant) -> bool {
-        let news = matched > self.matched;
+    pub(crate) fn on_appended(&mut self, matched: Index, base: Index, now: Instant) -> bool {
+        let has_advanced = matched > self.matched;
         self.matched = self.matched.max(matched);
         match &mut self.replication {
             // The follower may have received the entries from a former leader as well.
@@ -166,24 +166,24 @@ impl Progress {
                 }
             }
         }
-        news
+        has_advanced
     }
 
-    /// Returns the round before an append that was sent before `then` and is not answered. On a slow link
+    /// Returns the round before an append that was sent before `sent_by` and is not answered. On a slow link
     /// the append may still be in transit; the next round shows that.
-    pub(crate) fn overdue(&self, then: Instant) -> Option<u64> {
+    pub(crate) fn overdue(&self, sent_by: Instant) -> Option<u64> {
         let first = match &self.replication {
             Replication::Probe { asked, .. } => asked.map(|asked| asked.sent),
             Replication::Stream { in_flight, .. } => in_flight.front().map(|first| first.sent),
             Replication::Snapshot { .. } => None,
         };
-        first.filter(|sent| sent.at <= then).map(|sent| sent.round)
+        first.filter(|sent| sent.at <= sent_by).map(|sent| sent.round)
     }
 
     /// Sends an overdue append again if the follower has received it without effect: it did not accept this
     /// leader yet (see `Common::accepts_from`), or its disk was full.
-    pub(crate) fn ask_again(&mut self, then: Instant) {
-        if self.overdue(then).is_some_and(|round| self.confirmed_round > round) {
+    pub(crate) fn retry_overdue(&mut self, sent_by: Instant) {
+        if self.overdue(sent_by).is_some_and(|round| self.confirmed_round > round) {
             let next = match self.replication {
                 Replication::Probe { next, .. } => next,
                 _ => self.matched.next(),
@@ -192,24 +192,24 @@ impl Progress {
         }
     }
 
-    /// Handles a rejection of `probed`. `meeting` is the next candidate for the last common entry. Returns
+    /// Handles a rejection of `probed`. `next_probe` is the next candidate for the last common entry. Returns
     /// `false` if the answer is outdated.
-    pub(crate) fn conflicted(&mut self, probed: Index, meeting: Index) -> bool {
-        let current = match &self.replication {
+    pub(crate) fn on_conflict(&mut self, probed: Index, next_probe: Index) -> bool {
+        let is_current = match &self.replication {
             Replication::Probe { next, asked } => asked.is_some() && probed.next() == *next,
             Replication::Stream { .. } => probed > self.matched,
             Replication::Snapshot { .. } => false,
         };
-        mutate!(current, ConflictIsIgnored => false);
-        if current {
+        mutate!(is_current, ConflictIsIgnored => false);
+        if is_current {
             // The next attempt is below the rejected entry, but not below the known match.
             let below = Index(probed.0.saturating_sub(1));
-            let next = meeting.min(below).max(self.matched).next();
+            let next = next_probe.min(below).max(self.matched).next();
             self.replication = Replication::Probe { next, asked: None };
             // The follower has ignored the commit index of the rejected append.
-            self.told_commit = self.matched.min(self.told_commit);
+            self.sent_commit = self.matched.min(self.sent_commit);
         }
-        current
+        is_current
     }
 }
 
@@ -229,7 +229,7 @@ mod tests {
     #[test]
     fn a_probe_that_fits_becomes_a_stream() {
         let mut progress = probing(8);
-        assert!(progress.appended(Index(7), Index(0), Instant::ZERO));
+        assert!(progress.on_appended(Index(7), Index(0), Instant::ZERO));
         assert!(matches!(progress.replication, Replication::Stream { next: Index(8), .. }));
     }
 
@@ -240,23 +240,23 @@ mod tests {
         let mut progress = probing(8);
         let asked = InFlight { last: Index(20), ..ASKED };
         progress.replication = Replication::Probe { next: Index(8), asked: Some(asked) };
-        progress.appended(Index(9), Index(0), Instant::ZERO);
+        progress.on_appended(Index(9), Index(0), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Probe { next: Index(10), asked: Some(_) }));
         progress.confirmed_round = 2;
-        progress.ask_again(Instant::ZERO);
+        progress.retry_overdue(Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Probe { next: Index(10), asked: None }));
         progress.replication = Replication::Probe { next: Index(10), asked: Some(asked) };
-        progress.appended(Index(20), Index(0), Instant::ZERO);
+        progress.on_appended(Index(20), Index(0), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Stream { next: Index(21), .. }));
     }
 
     #[test]
     fn the_match_index_never_decreases() {
         let mut progress = probing(8);
-        progress.appended(Index(7), Index(0), Instant::ZERO);
-        assert!(!progress.appended(Index(3), Index(0), Instant::ZERO));
+        progress.on_appended(Index(7), Index(0), Instant::ZERO);
+        assert!(!progress.on_appended(Index(3), Index(0), Instant::ZERO));
         assert_eq!(progress.matched, Index(7));
-        assert!(!progress.conflicted(Index(5), Index(2)), "a late refusal is no news");
+        assert!(!progress.on_conflict(Index(5), Index(2)), "a late refusal is no news");
         assert_eq!(progress.matched, Index(7));
     }
 
@@ -264,14 +264,14 @@ mod tests {
     fn each_rejection_lowers_the_probe_but_not_below_the_match() {
         let mut progress = probing(8);
         assert!(
-            progress.conflicted(Index(7), Index(9)),
+            progress.on_conflict(Index(7), Index(9)),
             "a hint that would not move it down is not believed"
         );
         let Replication::Probe { next, asked } = &mut progress.replication else { panic!() };
         assert!(*next == Index(7) && asked.is_none());
         *asked = Some(ASKED);
         progress.matched = Index(4);
-        assert!(progress.conflicted(Index(6), Index(0)));
+        assert!(progress.on_conflict(Index(6), Index(0)));
         assert!(matches!(progress.replication, Replication::Probe { next: Index(5), .. }));
     }
 
@@ -279,10 +279,10 @@ mod tests {
     fn a_snapshot_transfer_ends_when_the_log_continues_there() {
         let mut progress = probing(8);
         progress.replication = Replication::Snapshot { last: EntryId::new(40, 2) };
-        assert!(!progress.conflicted(Index(7), Index(2)), "a late refusal is no news");
-        progress.appended(Index(9), Index(30), Instant::ZERO);
+        assert!(!progress.on_conflict(Index(7), Index(2)), "a late refusal is no news");
+        progress.on_appended(Index(9), Index(30), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Snapshot { .. }), "31 follows 30, not 9");
-        progress.appended(Index(30), Index(30), Instant::ZERO);
+        progress.on_appended(Index(30), Index(30), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Stream { next: Index(31), .. }));
     }
 
@@ -291,11 +291,11 @@ mod tests {
     fn a_follower_gets_another_snapshot_if_the_log_was_compacted_meanwhile() {
         let mut progress = probing(8);
         progress.replication = Replication::Snapshot { last: EntryId::new(40, 2) };
-        progress.appended(Index(39), Index(50), Instant::ZERO);
+        progress.on_appended(Index(39), Index(50), Instant::ZERO);
         assert!(
             matches!(progress.replication, Replication::Snapshot { last } if last == EntryId::new(40, 2))
         );
-        progress.appended(Index(40), Index(50), Instant::ZERO);
+        progress.on_appended(Index(40), Index(50), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Snapshot { last } if last == EntryId::default()));
     }
 
@@ -303,15 +303,15 @@ mod tests {
     #[test]
     fn entries_that_are_acknowledged_late_are_not_sent_again() {
         let mut progress = probing(25);
-        progress.appended(Index(24), Index(0), Instant::ZERO);
-        progress.appended(Index(29), Index(0), Instant::ZERO);
+        progress.on_appended(Index(24), Index(0), Instant::ZERO);
+        progress.on_appended(Index(29), Index(0), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Stream { next: Index(30), .. }));
     }
 
     #[test]
     fn acknowledgements_free_the_append_window() {
         let mut progress = probing(1);
-        progress.appended(Index(0), Index(0), Instant::ZERO);
+        progress.on_appended(Index(0), Index(0), Instant::ZERO);
         let Replication::Stream { in_flight, bytes, .. } = &mut progress.replication else { panic!() };
         let sent = SENT;
         in_flight.extend([
@@ -319,9 +319,9 @@ mod tests {
             InFlight { sent, last: Index(6), bytes: 40 },
         ]);
         *bytes = 70;
-        progress.appended(Index(5), Index(0), Instant::ZERO);
+        progress.on_appended(Index(5), Index(0), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Stream { bytes: 40, .. }));
-        progress.appended(Index(6), Index(0), Instant::ZERO);
+        progress.on_appended(Index(6), Index(0), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Stream { bytes: 0, .. }));
     }
 }

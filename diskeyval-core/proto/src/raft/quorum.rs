@@ -24,11 +24,11 @@ fn reached_by_each<'h, 'v, T: Ord + Copy>(
     values: impl Iterator<Item = (&'v NodeId, Incarnation, T)> + Clone,
     quorum: fn(Half<'h>) -> usize,
 ) -> Option<T> {
-    let each = halves.map(|half| {
+    let per_half = halves.map(|half| {
         let of_half = values.clone().filter(|(id, incarnation, _)| half.counts(id, *incarnation));
         reached_by(of_half.map(|(_, _, value)| value), quorum(half))
     });
-    each.min().flatten()
+    per_half.min().flatten()
 }
 
 /// Returns the highest value that at least `quorum` members have reached. Members without a known value are
@@ -37,9 +37,9 @@ fn reached_by<T: Ord + Copy>(values: impl Iterator<Item = T>, quorum: usize) -> 
     let mut highest_first: [Option<T>; MAX_MEMBERS] = [None; MAX_MEMBERS];
     let kept = highest_first.get_mut(..quorum)?;
     values.map(Some).for_each(|mut value| {
-        for place in &mut *kept {
-            if value > *place {
-                core::mem::swap(place, &mut value);
+        for slot in &mut *kept {
+            if value > *slot {
+                core::mem::swap(slot, &mut value);
             }
         }
     });

@@ -37,7 +37,7 @@ impl Requester {
     pub(super) fn is_of_same_node(&self, other: &Requester) -> bool {
         match (self, other) {
             (Requester::Own(_), Requester::Own(_)) => true,
-            (Requester::Peer(one, _), Requester::Peer(other, _)) => one == other,
+            (Requester::Peer(peer, _), Requester::Peer(other, _)) => peer == other,
             (Requester::Own(_), Requester::Peer(..)) | (Requester::Peer(..), Requester::Own(_)) => false,
         }
     }
@@ -151,20 +151,20 @@ impl Leader {
             let round = common.next_round();
             common.metrics.read_rounds += 1;
             self.rounds.begin(round, common.commit, common.now);
-            self.ask_round(common, round);
+            self.send_heartbeats(common, round);
         }
         if let Some(round) = self.confirmed_round(common) {
-            self.lease.confirmed(round, common.now);
+            self.lease.on_round_confirmed(round, common.now);
             let answers = self.rounds.confirmed(round);
-            common.asked.reads.extend(answers);
+            common.answers.reads.extend(answers);
         }
     }
 
     /// Returns the last round that a majority has confirmed.
     fn confirmed_round(&self, common: &Common) -> Option<u64> {
         let halves = || common.configuration().halves();
-        let own = core::iter::once((&common.id, common.own, common.asked.last_round));
-        let rounds = self.each(|progress| progress.confirmed_round).chain(own);
+        let own = core::iter::once((&common.id, common.incarnation, common.last_round));
+        let rounds = self.map_followers(|progress| progress.confirmed_round).chain(own);
         let confirmed = reached(halves(), rounds.clone());
         mutate!(confirmed, NoReadRound => self.rounds.current().or(confirmed));
         mutate!(confirmed, ReadsWithOneTooFew => {
@@ -189,13 +189,13 @@ impl Leader {
     ) -> Result<(), NotNow> {
         if by_lease && self.lease_until(common).is_some_and(|until| common.now < until) {
             common.metrics.lease_reads += 1;
-            common.asked.reads.push((requester, Some(common.commit)));
+            common.answers.reads.push((requester, Some(common.commit)));
             return Ok(());
         }
-        if common.asked.reads.len() < MAX_REQUESTERS
+        if common.answers.reads.len() < MAX_REQUESTERS
             && matches!(&requester, Requester::Peer(peer, _) if self.is_confirmed_by(common, peer))
         {
-            common.asked.reads.push((requester, Some(common.commit)));
+            common.answers.reads.push((requester, Some(common.commit)));
             return Ok(());
         }
         self.rounds.ask(requester)
@@ -203,8 +203,8 @@ impl Leader {
 
     /// Returns `true` if the question of a peer makes a round needless (rule 4).
     fn is_confirmed_by(&self, common: &Common, peer: &NodeId) -> bool {
-        let asker = self.each(|_| ()).filter(|(id, ..)| *id == peer);
-        let pair = asker.chain([(&common.id, common.own, ())]);
+        let asker = self.map_followers(|_| ()).filter(|(id, ..)| *id == peer);
+        let pair = asker.chain([(&common.id, common.incarnation, ())]);
         let halves = || common.configuration().halves();
         let is_majority = reached(halves(), pair.clone()).is_some();
         mutate!(is_majority, LearnersQuestionCounts => {

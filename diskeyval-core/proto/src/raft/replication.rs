@@ -61,10 +61,10 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
     let prev = EntryId { index: prev, term };
     let fitting = common.log.batch(from, max_batch_bytes(common));
     // Only membership entries count as more than one.
-    let most =
+    let max_entries =
         if common.has_members_from(from) { that_fit_a_batch(fitting.clone()) } else { MAX_BATCH_ENTRIES };
     let (entries, size) =
-        fitting.take(most).fold((0, 0), |(entries, size), entry| (entries + 1, size + entry.len()));
+        fitting.take(max_entries).fold((0, 0), |(entries, size), entry| (entries + 1, size + entry.len()));
     if entries == 0 && from <= last {
         // Entries that were compacted cannot be sent.
         return None;
@@ -81,7 +81,7 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
         }
         Replication::Snapshot { .. } => {}
     }
-    progress.told_commit = progress.told_commit.max(header.commit.min(sent_up_to));
+    progress.sent_commit = progress.sent_commit.max(header.commit.min(sent_up_to));
     Some((header.after(prev), entries))
 }
 

@@ -39,9 +39,9 @@ impl Raft {
 impl Leader {
     /// Stops replication to a damaged member. It may have lost what it had acknowledged.
     fn stop_replicating_to(&mut self, common: &Common, peer: &NodeId) {
-        let Some(former) = self.remove_follower(peer) else { return };
-        if common.configuration().counts(peer, former.progress.incarnation) {
-            let last_contact = former.progress.last_contact.unwrap_or(self.began);
+        let Some(previous) = self.remove_follower(peer) else { return };
+        if common.configuration().counts(peer, previous.progress.incarnation) {
+            let last_contact = previous.progress.last_contact.unwrap_or(self.elected_at);
             self.replaced_last_contact.insert(peer.clone(), last_contact);
         }
     }
@@ -49,8 +49,8 @@ impl Leader {
     /// Sends reset permissions to the damaged members that the cluster does not depend on.
     pub(super) fn permit_resets(&self, common: &mut Common) {
         let Configuration::Seats(entry, members) = common.configuration() else { return };
-        let is_open = entry.index > common.commit;
-        if common.peers.damaged.is_empty() || is_open || !self.is_established(common) {
+        let is_changing = entry.index > common.commit;
+        if common.peers.damaged.is_empty() || is_changing || !self.is_established(common) {
             return;
         }
         let can_do_without = |peer: &&NodeId| {
@@ -71,7 +71,7 @@ impl Leader {
     /// Returns `true` if a majority of admitted, linked voters holds all committed entries, without this
     /// member.
     fn holds_everything_without(&self, common: &Common, member: &NodeId) -> bool {
-        let has_it = |id: &NodeId| match self.follower(id) {
+        let holds_committed = |id: &NodeId| match self.follower(id) {
             _ if id == member => false,
             _ if *id == common.id => self.own_matched >= common.commit,
             Some(Follower { linked: true, progress }) => {
@@ -79,6 +79,6 @@ impl Leader {
             }
             Some(_) | None => false,
         };
-        common.configuration().is_majority(0, has_it)
+        common.configuration().is_majority(0, holds_committed)
     }
 }

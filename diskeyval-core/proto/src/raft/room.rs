@@ -34,10 +34,10 @@ impl Common {
 
     /// Returns `true` if another linked voter can store writes, as far as it has reported.
     fn has_room_elsewhere(&self) -> bool {
-        let could = |id: &&NodeId| {
+        let could_store = |id: &&NodeId| {
             **id != self.id && self.peers.links.contains_key(*id) && !self.peers.full.contains(*id)
         };
-        self.configuration().names().any(|id| could(&id))
+        self.configuration().names().any(|id| could_store(&id))
     }
 
     /// Returns `true` if this node may have stored writes for which no majority has room.
@@ -74,9 +74,9 @@ impl Leader {
     /// Transfers leadership if the disk of this node is full and a voter has room. Called at every
     /// heartbeat. The pause grows with each failed attempt.
     pub(super) fn transfer_if_full(&mut self, common: &mut Common) {
-        let is_over =
+        let is_pause_over =
             common.now.since(self.stable_since) >= common.preference.pause(common.settings.election_timeout);
-        if !common.is_full() || !is_over || self.transfer.is_some() || !common.log.is_bootstrapped() {
+        if !common.is_full() || !is_pause_over || self.transfer.is_some() || !common.log.is_bootstrapped() {
             return;
         }
         let linked = |follower: &&Follower| follower.linked;
@@ -85,13 +85,13 @@ impl Leader {
             .filter(|(id, _)| !common.peers.full.contains(*id))
             .filter_map(|(id, _)| Some((id, self.follower(id).filter(linked)?)))
             .max_by_key(|(id, follower)| {
-                let priority = common.preference.others.get(*id).copied();
+                let priority = common.preference.priorities.get(*id).copied();
                 (self.has_caught_up(follower), priority, follower.progress.matched)
             })
             .map(|(id, _)| id.clone());
         mutate!(successor, FullLeaderStays => None);
         if let Some(to) = successor {
-            common.preference.tries(&to);
+            common.preference.record_attempt(&to);
             self.begin_transfer(common, to, Vec::new());
         }
     }
@@ -99,14 +99,14 @@ impl Leader {
     /// Returns `true` if no follower has stored any uncommitted entry for a long time, although there is a
     /// majority without this node.
     pub(super) fn is_stuck(&self, common: &Common) -> bool {
-        let is_heard = |id: &NodeId| {
+        let has_recent_contact = |id: &NodeId| {
             let last_contact = self.follower(id).filter(|follower| follower.linked);
             let last_contact = last_contact.and_then(|follower| follower.progress.last_contact);
             last_contact.is_some_and(|at| common.now.since(at) < common.settings.election_timeout)
         };
         common.log.last().index > common.commit
-            && common.now.since(self.moved_at) >= common.patience.time * STUCK_TIMEOUTS
-            && common.configuration().is_majority(0, |id| *id != common.id && is_heard(id))
+            && common.now.since(self.last_progress_at) >= common.patience.timeout * STUCK_TIMEOUTS
+            && common.configuration().is_majority(0, |id| *id != common.id && has_recent_contact(id))
     }
 }
 

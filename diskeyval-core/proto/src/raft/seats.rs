@@ -22,7 +22,7 @@ impl Leader {
     pub(super) fn bootstrap_or_change_members(&mut self, common: &mut Common) {
         if self.change.is_none() && self.seats_in_order == Some(common.configuration().entry()) {
             debug_assert!(
-                matches!(common.configuration(), Configuration::Seats(_, members) if self.needed(common, members).is_none()),
+                matches!(common.configuration(), Configuration::Seats(_, members) if self.needed_change(common, members).is_none()),
                 "a seat needs a change though no link came up since the last look"
             );
             return;
@@ -38,7 +38,7 @@ impl Leader {
             return self.raise_level(common);
         }
         self.raise_level(common);
-        if self.end_or_undo(common) {
+        if self.complete_or_undo_change(common) {
             return;
         }
         let Configuration::Seats(entry, members) = common.configuration() else { return };
@@ -49,7 +49,7 @@ impl Leader {
         }
         // A leader that is being removed only completes its own removal.
         let is_voter = common.is_voter();
-        let needed = if is_voter { self.needed(common, members) } else { None };
+        let needed = if is_voter { self.needed_change(common, members) } else { None };
         let changed = match needed {
             None if self.change.is_some() => {
                 let members = members.clone();
@@ -67,12 +67,12 @@ impl Leader {
     }
 
     /// Returns the members with the next change that a seat needs, if any.
-    fn needed(&self, common: &Common, members: &Membership) -> Option<Membership> {
+    fn needed_change(&self, common: &Common, members: &Membership) -> Option<Membership> {
         self.with_filled_seat(members)
             .or_else(|| self.with_emptied_seat(common, members))
             .or_else(|| self.with_admitted_learner(common, members))
-            .map(|changed| self.moved(common, &changed).unwrap_or(changed))
-            .or_else(|| self.moved(common, members))
+            .map(|changed| self.with_reported_addresses(common, &changed).unwrap_or(changed))
+            .or_else(|| self.with_reported_addresses(common, members))
     }
 
     /// Returns `true` if every linked member has its admitted incarnation. Then no seat needs a change
@@ -137,15 +137,18 @@ impl Leader {
     }
 
     /// Returns the members with the addresses that admitted incarnations report.
-    fn moved(&self, common: &Common, members: &Membership) -> Option<Membership> {
-        let is_there = |seat: &&Seat| match self.follower(&seat.id) {
+    fn with_reported_addresses(&self, common: &Common, members: &Membership) -> Option<Membership> {
+        let is_present = |seat: &&Seat| match self.follower(&seat.id) {
             Some(follower) => follower.linked && seat.bound == Some(follower.progress.incarnation),
             None => seat.id == common.id,
         };
         let mut moved = None;
-        for seat in members.members().filter(is_there) {
-            if let Some(address) =
-                common.known.announced.get(&seat.id).filter(|said| seat.address.as_ref() != Some(said))
+        for seat in members.members().filter(is_present) {
+            if let Some(address) = common
+                .known
+                .announced
+                .get(&seat.id)
+                .filter(|reported| seat.address.as_ref() != Some(reported))
             {
                 let others = moved.as_ref().unwrap_or(members);
                 moved = Some(others.with(&seat.id, |seat| seat.address = Some(address.clone())));

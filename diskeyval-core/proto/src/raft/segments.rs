@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use crate::mutants::{Mutant, is};
 
 /// The number of elements in a segment.
-const ROOM: usize = 1024;
+const SEGMENT_LEN: usize = 1024;
 
 /// Segments of equal size. Only the last one may be incomplete, and elements at the beginning of the first
 /// may be released.
@@ -15,20 +15,20 @@ const ROOM: usize = 1024;
 pub(super) struct Segments<T> {
     segments: VecDeque<Vec<T>>,
     /// The number of released elements in the first segment. Empty elements have taken their places.
-    gone: usize,
+    released_len: usize,
     len: usize,
 }
 
 impl<T> Default for Segments<T> {
     fn default() -> Segments<T> {
-        Segments { segments: VecDeque::new(), gone: 0, len: 0 }
+        Segments { segments: VecDeque::new(), released_len: 0, len: 0 }
     }
 }
 
 impl<T: Default> Segments<T> {
     pub(super) fn push(&mut self, element: T) {
-        if (self.gone + self.len).is_multiple_of(ROOM) {
-            self.segments.push_back(Vec::with_capacity(ROOM));
+        if (self.released_len + self.len).is_multiple_of(SEGMENT_LEN) {
+            self.segments.push_back(Vec::with_capacity(SEGMENT_LEN));
         }
         if let Some(last) = self.segments.back_mut() {
             last.push(element);
@@ -48,7 +48,7 @@ impl<T: Default> Segments<T> {
         self.len -= usize::from(element.is_some());
         if self.len == 0 {
             self.segments.clear();
-            self.gone = 0;
+            self.released_len = 0;
         }
         element
     }
@@ -59,13 +59,13 @@ impl<T: Default> Segments<T> {
         self.len -= count;
         if self.len == 0 {
             self.segments.clear();
-            self.gone = 0;
+            self.released_len = 0;
             return;
         }
-        self.gone += count;
-        while self.gone >= ROOM {
+        self.released_len += count;
+        while self.released_len >= SEGMENT_LEN {
             self.segments.pop_front().iter().for_each(|segment| prepare(segment));
-            self.gone -= ROOM;
+            self.released_len -= SEGMENT_LEN;
         }
         if is(Mutant::ReleasedEntriesStay) {
             return;
@@ -73,7 +73,7 @@ impl<T: Default> Segments<T> {
         // Elements can be large, so they do not wait for the rest of their segment.
         let first = self.segments.front_mut();
         if let Some(released) =
-            first.and_then(|first| first.get_mut(self.gone.saturating_sub(count)..self.gone))
+            first.and_then(|first| first.get_mut(self.released_len.saturating_sub(count)..self.released_len))
         {
             prepare(released);
             released.fill_with(T::default);
@@ -81,8 +81,8 @@ impl<T: Default> Segments<T> {
     }
 
     pub(super) fn get(&self, at: usize) -> Option<&T> {
-        let at = at.checked_add(self.gone)?;
-        self.segments.get(at / ROOM)?.get(at % ROOM)
+        let at = at.checked_add(self.released_len)?;
+        self.segments.get(at / SEGMENT_LEN)?.get(at % SEGMENT_LEN)
     }
 
     pub(super) fn last(&self) -> Option<&T> {
@@ -95,10 +95,11 @@ impl<T: Default> Segments<T> {
 
     /// Returns the elements from a position on.
     pub(super) fn from(&self, at: usize) -> impl Iterator<Item = &T> + Clone {
-        let start = self.gone + at.min(self.len);
-        let segments = self.segments.range((start / ROOM).min(self.segments.len())..).map(Vec::as_slice);
+        let start = self.released_len + at.min(self.len);
+        let segments =
+            self.segments.range((start / SEGMENT_LEN).min(self.segments.len())..).map(Vec::as_slice);
         segments.enumerate().flat_map(move |(n, segment)| match n {
-            0 => segment.get(start % ROOM..).unwrap_or_default(),
+            0 => segment.get(start % SEGMENT_LEN..).unwrap_or_default(),
             _ => segment,
         })
     }
@@ -108,11 +109,11 @@ impl<T: Default> Segments<T> {
     pub(super) fn partition_point(&self, fulfils: impl Fn(&T) -> bool) -> usize {
         let full = self.segments.partition_point(|segment| segment.last().is_some_and(&fulfils));
         // Released elements of the first segment precede all others, so they are counted as fulfilling.
-        let gone = if full == 0 { self.gone } else { 0 };
+        let skipped = if full == 0 { self.released_len } else { 0 };
         let within = self.segments.get(full).map_or(0, |segment| {
-            segment.get(gone..).map_or(0, |segment| gone + segment.partition_point(&fulfils))
+            segment.get(skipped..).map_or(0, |segment| skipped + segment.partition_point(&fulfils))
         });
-        (full * ROOM + within).saturating_sub(self.gone).min(self.len)
+        (full * SEGMENT_LEN + within).saturating_sub(self.released_len).min(self.len)
     }
 }
 
@@ -124,25 +125,25 @@ mod tests {
     fn segments_behave_like_a_vector() {
         let mut segments = Segments::default();
         let mut vector = Vec::new();
-        for round in [ROOM - 1, 1, 1, 3 * ROOM, 7] {
+        for round in [SEGMENT_LEN - 1, 1, 1, 3 * SEGMENT_LEN, 7] {
             for _ in 0..round {
                 segments.push(vector.len());
                 vector.push(vector.len());
             }
             assert_eq!((segments.len(), segments.last()), (vector.len(), vector.last()));
-            for at in [0, ROOM - 1, ROOM, vector.len() - 1, vector.len()] {
+            for at in [0, SEGMENT_LEN - 1, SEGMENT_LEN, vector.len() - 1, vector.len()] {
                 assert_eq!(segments.get(at), vector.get(at));
                 assert!(segments.from(at).eq(vector.iter().skip(at)));
                 assert_eq!(segments.partition_point(|n| *n < at), vector.partition_point(|n| *n < at));
             }
         }
-        for count in [1, 5, ROOM - 7, 1, 2, ROOM + 3, 0] {
+        for count in [1, 5, SEGMENT_LEN - 7, 1, 2, SEGMENT_LEN + 3, 0] {
             segments.release(count, |_| {});
             vector.drain(..count);
             segments.push(vector[vector.len() - 1] + 1);
             vector.push(vector[vector.len() - 1] + 1);
             assert_eq!((segments.len(), segments.last()), (vector.len(), vector.last()));
-            for at in [0, 1, ROOM - 1, ROOM, vector.len() - 1, vector.len()] {
+            for at in [0, 1, SEGMENT_LEN - 1, SEGMENT_LEN, vector.len() - 1, vector.len()] {
                 assert_eq!(segments.get(at), vector.get(at));
                 assert!(segments.from(at).eq(vector.iter().skip(at)));
                 let limit = vector[0] + at;
@@ -160,8 +161,8 @@ mod tests {
     fn a_released_element_is_dropped_at_once() {
         let element = alloc::rc::Rc::new(());
         let mut segments = Segments::default();
-        (0..3 * ROOM).for_each(|_| segments.push(Some(element.clone())));
-        for count in [1, 7, ROOM, ROOM - 8, ROOM - 1] {
+        (0..3 * SEGMENT_LEN).for_each(|_| segments.push(Some(element.clone())));
+        for count in [1, 7, SEGMENT_LEN, SEGMENT_LEN - 8, SEGMENT_LEN - 1] {
             segments.release(count, |_| {});
             assert_eq!(alloc::rc::Rc::strong_count(&element) - 1, segments.len());
         }
@@ -170,7 +171,7 @@ mod tests {
     #[test]
     fn released_segments_free_their_memory() {
         let mut segments = Segments::default();
-        for n in 0..10 * ROOM {
+        for n in 0..10 * SEGMENT_LEN {
             segments.push(n);
             segments.release(usize::from(n >= 5), |_| {});
             assert!(segments.segments.len() <= 2);

@@ -92,12 +92,12 @@ impl Raft {
     /// Returns the followers that take a snapshot, and the learners that take the log up to their admission.
     pub(crate) fn copies(&self) -> impl Iterator<Item = (&NodeId, CopyProgress)> {
         let configuration = self.configuration();
-        let copies = move |(id, progress): &(&NodeId, &Progress)| {
+        let is_in_transfer = move |(id, progress): &(&NodeId, &Progress)| {
             matches!(progress.replication, Replication::Snapshot { .. })
                 || !configuration.counts(id, progress.incarnation)
                     && progress.matched < configuration.entry().index
         };
-        self.followers().filter(copies).map(|(id, progress)| {
+        self.followers().filter(is_in_transfer).map(|(id, progress)| {
             let received = progress.received.map_or(0, |(_, bytes)| bytes);
             (id, CopyProgress { matched: progress.matched, received, reports: progress.reports })
         })
@@ -137,7 +137,7 @@ impl Raft {
     /// Reports how much of the leader's snapshot this node has.
     pub(crate) fn acknowledge_chunk(&mut self, to: &NodeId, transfer_id: u64, last: EntryId, offset: u64) {
         let term = self.common.term;
-        self.common.send_after_ballot(to, DurableMessage::Received { term, transfer_id, last, offset });
+        self.common.send_durable_message(to, DurableMessage::Received { term, transfer_id, last, offset });
     }
 
     /// Returns `true` if a leader's snapshot contains nothing new. Then the log stays, and is acknowledged
@@ -165,13 +165,13 @@ impl Raft {
             self.transition(Transition::Follow(self.common.term, None));
         }
         if let Some(checkpoint) = checkpoint {
-            self.common.checkpoints.note(checkpoint);
+            self.common.checkpoints.record(checkpoint);
         }
         if is(Mutant::TurnsOutliveSnapshot) {
             return;
         }
         // A released follower (`failover.rs`) has requested its pre-votes for another log, too.
-        self.turns = None;
+        self.failover_turns = None;
     }
 
     /// Stores an error that makes this node halt.

@@ -11,7 +11,7 @@ use crate::small::SmallMap;
 use crate::types::{Fault, Index, NodeId};
 
 /// The number of hashes that are kept.
-const KEPT: usize = 128;
+const MAX_CHECKPOINTS: usize = 128;
 
 /// The hashes of this node at the indexes that can be compared.
 #[derive(Clone, Debug, Default, Hash)]
@@ -20,8 +20,8 @@ pub(super) struct Checkpoints {
 }
 
 impl Checkpoints {
-    pub(super) fn note(&mut self, checkpoint: Checkpoint) {
-        if self.recent.len() == KEPT {
+    pub(super) fn record(&mut self, checkpoint: Checkpoint) {
+        if self.recent.len() == MAX_CHECKPOINTS {
             self.recent.pop_front();
         }
         self.recent.push_back(checkpoint);
@@ -65,7 +65,7 @@ impl Comparison {
     }
 
     /// Starts the next comparison if the last one is complete or too old. Called at every heartbeat.
-    pub(super) fn beat(&mut self, own: Option<Checkpoint>, id: &NodeId) {
+    pub(super) fn on_heartbeat(&mut self, own: Option<Checkpoint>, id: &NodeId) {
         self.age += 1;
         if self.open.is_some() && self.age <= MAX_HEARTBEATS {
             return;
@@ -77,14 +77,14 @@ impl Comparison {
             .map(|own| (own.at, SmallMap::from_iter([(id.clone(), own.hash)])));
     }
 
-    /// Handles the report of an admitted member. `members` is the number of voters. Returns the result if
+    /// Handles the report of an admitted member. `voters` is the number of voters. Returns the result if
     /// there is one.
     pub(super) fn report(
         &mut self,
         from: &NodeId,
         at: Index,
         hash: u128,
-        members: usize,
+        voters: usize,
     ) -> Option<HashVerdict> {
         let (open, reports) = self.open.as_mut().filter(|(open, _)| *open == at)?;
         reports.insert(from.clone(), hash);
@@ -92,11 +92,11 @@ impl Comparison {
         for hash in reports.values() {
             *tally.entry(*hash).or_default() += 1;
         }
-        let agreed = tally.iter().find(|(_, count)| **count > members / 2).map(|(hash, _)| *hash);
+        let agreed = tally.iter().find(|(_, count)| **count > voters / 2).map(|(hash, _)| *hash);
         let differing = tally.len() > 1;
         // With an agreeing majority, the result need not wait for the other reports, since each node
         // compares for itself.
-        if agreed.is_none() && !(reports.len() == members && differing) {
+        if agreed.is_none() && !(reports.len() == voters && differing) {
             return None;
         }
         let verdict = HashVerdict { at: *open, agreed };
@@ -116,7 +116,7 @@ mod tests {
 
     fn opened() -> Comparison {
         let mut comparison = Comparison::default();
-        comparison.beat(Some(Checkpoint { at: Index(1024), hash: 7 }), &id("a"));
+        comparison.on_heartbeat(Some(Checkpoint { at: Index(1024), hash: 7 }), &id("a"));
         comparison
     }
 
@@ -134,7 +134,7 @@ mod tests {
         assert_eq!(comparison.report(&id("b"), Index(1024), 8, 3), None);
         let verdict = comparison.report(&id("c"), Index(1024), 8, 3).expect("two of three agree");
         let mut own = Checkpoints::default();
-        own.note(Checkpoint { at: Index(1024), hash: 7 });
+        own.record(Checkpoint { at: Index(1024), hash: 7 });
         assert_eq!(own.check(verdict), Some(Fault::Diverged { at: Index(1024) }));
     }
 
@@ -151,7 +151,7 @@ mod tests {
         let mut comparison = opened();
         assert_eq!(comparison.report(&id("b"), Index(2048), 8, 3), None);
         let mut own = Checkpoints::default();
-        own.note(Checkpoint { at: Index(2048), hash: 8 });
+        own.record(Checkpoint { at: Index(2048), hash: 8 });
         assert_eq!(own.check(HashVerdict { at: Index(1024), agreed: Some(7) }), None);
     }
 }

@@ -31,10 +31,10 @@ fn leader_within(limits: Limits) -> Raft {
     raft.tick();
     for pre in [true, false] {
         settle(&mut raft);
-        tell(&mut raft, "b", DurableMessage::VoteReply { term: Term(1), pre, granted: true });
+        deliver(&mut raft, "b", DurableMessage::VoteReply { term: Term(1), pre, granted: true });
     }
     settle(&mut raft);
-    tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(1) });
+    deliver(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(1) });
     settle(&mut raft);
     assert!(raft.is_leader() && raft.takes_proposals());
     raft
@@ -52,7 +52,7 @@ fn settle(raft: &mut Raft) {
     raft.take_outgoing().for_each(drop);
 }
 
-fn tell(raft: &mut Raft, from: &str, message: DurableMessage) {
+fn deliver(raft: &mut Raft, from: &str, message: DurableMessage) {
     assert_eq!(raft.receive(&id(from), Received::DurableMessage(message)), Ok(()));
 }
 
@@ -67,8 +67,9 @@ fn a_leader_steps_down_on_an_append_of_a_higher_term() {
         prev: raft.log().last(),
         commit: Index(1),
     };
-    let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
-    assert_eq!(heard, Ok(()));
+    let received =
+        raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
+    assert_eq!(received, Ok(()));
     assert_eq!((raft.role(), raft.leader(), raft.term()), (RoleName::Follower, Some(&id("b")), Term(2)));
 }
 
@@ -85,7 +86,7 @@ fn a_leader_ignores_non_members_that_claim_a_newer_configuration() {
     for _ in 0..8 {
         let now = raft.common.now + Duration::from_millis(100);
         raft.wake(now);
-        tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(1) });
+        deliver(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(1) });
         raft.tick();
         settle(&mut raft);
     }
@@ -93,12 +94,12 @@ fn a_leader_ignores_non_members_that_claim_a_newer_configuration() {
         Heartbeat { term, configuration, commit: Index(9), round: 1, compare_at: Index(0), verdict: None };
     let append = Append { term, log, configuration, prev: raft.log().last(), commit: Index(1) };
     let request = VoteRequest { term, pre: false, last, handed_over: true, configuration };
-    for word in [
+    for message in [
         Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), alloc::vec![]),
         Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]),
         Received::DurableMessage(DurableMessage::VoteRequest(request)),
     ] {
-        assert_eq!(raft.receive(&id("stranger"), word), Ok(()));
+        assert_eq!(raft.receive(&id("stranger"), message), Ok(()));
         assert_eq!((raft.role(), raft.term()), (RoleName::Leader, Term(1)));
     }
 }
@@ -148,16 +149,16 @@ fn nothing_is_sent_twice_on_a_slow_link() {
         raft.wake(raft.common.now + Duration::from_millis(10));
         raft.tick();
         while raft.settle() {}
-        link.extend(raft.take_outgoing().filter(|(to, _)| *to == id("b")).map(|(_, word)| word));
+        link.extend(raft.take_outgoing().filter(|(to, _)| *to == id("b")).map(|(_, message)| message));
         // 100 Mbit/s.
         room += 125_000;
-        while let Some(message @ Outgoing::LeaderMessage(word, entries)) = link.front() {
-            let size = 100 + raft.entries_of(message).map(|entry| entry.len()).sum::<usize>();
+        while let Some(outgoing @ Outgoing::LeaderMessage(message, entries)) = link.front() {
+            let size = 100 + raft.entries_of(outgoing).map(|entry| entry.len()).sum::<usize>();
             if size > room {
                 break;
             }
             (room, carried) = (room - size, carried + size);
-            let answer = match word {
+            let answer = match message {
                 LeaderMessage::Append(append) => {
                     let matched = Index(append.prev.index.0 + *entries as u64);
                     Some(DurableMessage::Appended { term: Term(1), matched })
@@ -168,7 +169,7 @@ fn nothing_is_sent_twice_on_a_slow_link() {
                 _ => None,
             };
             link.pop_front();
-            answer.into_iter().for_each(|answer| tell(&mut raft, "b", answer));
+            answer.into_iter().for_each(|answer| deliver(&mut raft, "b", answer));
         }
         if link.is_empty() {
             room = 0;
@@ -202,11 +203,11 @@ fn acknowledgements_of_other_terms_and_beyond_the_log_count_for_nothing() {
     let index = raft.propose(Payload::Noop).expect("it leads");
     settle(&mut raft);
     let commit = raft.commit();
-    tell(&mut raft, "b", DurableMessage::Appended { term: Term(0), matched: index });
-    tell(&mut raft, "c", DurableMessage::Appended { term: Term(1), matched: Index(index.0 + 1) });
+    deliver(&mut raft, "b", DurableMessage::Appended { term: Term(0), matched: index });
+    deliver(&mut raft, "c", DurableMessage::Appended { term: Term(1), matched: Index(index.0 + 1) });
     settle(&mut raft);
     assert_eq!(raft.commit(), commit);
-    tell(&mut raft, "c", DurableMessage::Appended { term: Term(1), matched: index });
+    deliver(&mut raft, "c", DurableMessage::Appended { term: Term(1), matched: index });
     settle(&mut raft);
     assert_eq!(raft.commit(), index);
 }
@@ -218,7 +219,7 @@ fn an_incarnation_that_is_not_admitted_does_not_count() {
     raft.link_up(&id("b"), Incarnation(99));
     let index = raft.propose(Payload::Noop).expect("it leads");
     settle(&mut raft);
-    tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: index });
+    deliver(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: index });
     settle(&mut raft);
     assert!(raft.commit() < index);
 }
@@ -257,8 +258,9 @@ fn an_append_that_no_honest_leader_sends_is_refused_and_changes_nothing() {
         let before = raft.log().last();
         let configuration = EntryId::new(1, 1);
         let append = Append { term: Term(2), log, configuration, prev, commit: Index(0) };
-        let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
-        assert_eq!(heard, Err(CloseReason::Malformed), "{what}");
+        let received =
+            raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
+        assert_eq!(received, Err(CloseReason::Malformed), "{what}");
         assert_eq!((raft.log().last(), raft.term()), (before, Term(1)), "{what}");
     }
 }
@@ -273,8 +275,9 @@ fn a_second_leader_of_the_same_term_is_refused() {
         prev: EntryId::default(),
         commit: Index(0),
     };
-    let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
-    assert!(heard.is_err());
+    let received =
+        raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
+    assert!(received.is_err());
     assert!(raft.is_leader());
 }
 
@@ -297,8 +300,9 @@ fn a_faulty_leader_fills_at_most_twice_the_log_limit_of_a_follower() {
         let (prev, commit) = (raft.log().last(), Index(1));
         let append = Append { term: Term(2), log, configuration: EntryId::default(), prev, commit };
         let entries = alloc::vec![write(seq)];
-        let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
-        assert_eq!(heard, Ok(()));
+        let received =
+            raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
+        assert_eq!(received, Ok(()));
         settle(&mut raft);
     }
     let held = raft.log().bytes();
@@ -321,16 +325,16 @@ fn extreme_terms_and_indexes_are_refused_without_overflow() {
         done: false,
         bytes,
     };
-    let heard =
+    let received =
         raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Snapshot(chunk), alloc::vec![]));
-    assert_eq!(heard, Err(CloseReason::Malformed));
-    for term in [u64::MAX, MAX_LEAP + 2] {
+    assert_eq!(received, Err(CloseReason::Malformed));
+    for term in [u64::MAX, MAX_TERM_LEAP + 2] {
         let message = DurableMessage::VoteReply { term: Term(term), pre: false, granted: false };
         assert_eq!(raft.receive(&id("b"), Received::DurableMessage(message)), Err(CloseReason::Malformed));
     }
     let hint = EntryId::new(u64::MAX, u64::MAX);
-    tell(&mut raft, "c", DurableMessage::Conflict { term: Term(1), probed: Index(u64::MAX), hint });
-    tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(u64::MAX) });
+    deliver(&mut raft, "c", DurableMessage::Conflict { term: Term(1), probed: Index(u64::MAX), hint });
+    deliver(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(u64::MAX) });
     settle(&mut raft);
     assert!(raft.is_leader());
 }
@@ -346,7 +350,7 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
     assert_eq!(refused, Err(CloseReason::WentBack { acknowledged: Index(1) }));
     raft.link_down(&id("b"));
     raft.link_up(&id("b"), Incarnation(2));
-    tell(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: index });
+    deliver(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: index });
     settle(&mut raft);
     assert!(raft.commit() < index);
     assert!(raft.has_lost_entries(&id("b")) && !raft.has_lost_entries(&id("c")), "the status says so");
@@ -383,9 +387,9 @@ fn requests_of_a_closed_link_are_not_answered_on_the_next() {
     for is_confirmed in [false, true] {
         assert_eq!(raft.ask_read(Requester::Peer(id("c"), 1), false), Ok(()));
         settle(&mut raft);
-        let round = raft.common.asked.last_round;
+        let round = raft.common.last_round;
         let confirm = |raft: &mut Raft| {
-            tell(raft, "b", DurableMessage::Confirmed { term: Term(1), round, compared: None });
+            deliver(raft, "b", DurableMessage::Confirmed { term: Term(1), round, compared: None });
             settle(raft);
         };
         if is_confirmed {
@@ -407,12 +411,12 @@ fn a_round_must_be_confirmed_on_the_link_that_it_was_sent_on() {
     // The round was not sent on the new link yet.
     raft.link_down(&id("c"));
     raft.link_up(&id("c"), Incarnation(3));
-    tell(&mut raft, "c", DurableMessage::Confirmed { term: Term(1), round: u64::MAX, compared: None });
+    deliver(&mut raft, "c", DurableMessage::Confirmed { term: Term(1), round: u64::MAX, compared: None });
     assert_eq!(raft.take_reads().count(), 0);
     settle(&mut raft);
     assert_eq!(raft.take_reads().count(), 0);
-    let round = raft.common.asked.last_round;
-    tell(&mut raft, "c", DurableMessage::Confirmed { term: Term(1), round, compared: None });
+    let round = raft.common.last_round;
+    deliver(&mut raft, "c", DurableMessage::Confirmed { term: Term(1), round, compared: None });
     settle(&mut raft);
     assert_eq!(raft.take_reads().count(), 1);
 }
@@ -479,7 +483,11 @@ fn a_leader_that_cannot_replicate_steps_down_and_delays_its_elections() {
             raft.tick();
             settle(&mut raft);
             for other in others {
-                tell(&mut raft, other, DurableMessage::Confirmed { term: Term(1), round: 0, compared: None });
+                deliver(
+                    &mut raft,
+                    other,
+                    DurableMessage::Confirmed { term: Term(1), round: 0, compared: None },
+                );
             }
         }
         // Two of three nodes are a majority without the leader, one is not.

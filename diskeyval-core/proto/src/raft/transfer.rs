@@ -4,7 +4,7 @@
 //! 1. The successor is a linked voter. It gets `TimeoutNow` once its log is as long as the leader's, which
 //!    accepts no proposals meanwhile. It may write the time once.
 //! 2. After an election timeout the leader gives up and continues to lead. If `TimeoutNow` arrives later
-//!    than that, the receiver usually has no leader any more and ignores it (`follower::check`). Otherwise
+//!    than that, the receiver usually has no leader any more and ignores it (`follower::check_leader_message`). Otherwise
 //!    it starts an ordinary election, which only a complete log can win.
 //! 3. A preferred leader never replaces one that has just been elected: the transfer waits until the
 //!    leader, and its links to preferred members, have been stable for ten election timeouts, and ten more
@@ -26,13 +26,13 @@ use crate::types::{Instant, NodeId};
 const STABLE_TIMEOUTS: u32 = 10;
 
 /// The pause stops growing after this many failed attempts.
-const MOST_FAILURES: u32 = 1000;
+const MAX_FAILURES: u32 = 1000;
 
 /// A leadership transfer in progress.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Transfer {
     pub(super) to: NodeId,
-    told: bool,
+    has_sent_timeout_now: bool,
     pub(super) give_up_at: Instant,
     /// The requesters that are notified if the transfer fails.
     pub(super) requesters: Vec<Requester>,
@@ -64,9 +64,9 @@ pub(crate) enum TransferError {
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Preference {
     /// This node's own priority.
-    pub(super) own: u8,
+    pub(super) own_priority: u8,
     /// The priorities of nodes that are or were linked.
-    pub(super) others: SmallMap<NodeId, u8>,
+    pub(super) priorities: SmallMap<NodeId, u8>,
     /// The member that leadership was transferred to, until it is seen as leader.
     tried: Option<NodeId>,
     /// The number of failed attempts in a row.
@@ -76,25 +76,25 @@ pub(super) struct Preference {
 }
 
 impl Preference {
-    pub(super) fn new(own: u8) -> Preference {
-        Preference { own, ..Preference::default() }
+    pub(super) fn new(own_priority: u8) -> Preference {
+        Preference { own_priority, ..Preference::default() }
     }
 
     /// Notes the current leader.
-    pub(super) fn follows(&mut self, leader: &NodeId) {
+    pub(super) fn on_leader_seen(&mut self, leader: &NodeId) {
         if self.tried.as_ref() == Some(leader) {
             self.tried = None;
             self.failures = 0;
         }
     }
 
-    pub(super) fn tries(&mut self, to: &NodeId) {
+    pub(super) fn record_attempt(&mut self, to: &NodeId) {
         self.tried = Some(to.clone());
-        self.failures = (self.failures + 1).min(MOST_FAILURES);
+        self.failures = (self.failures + 1).min(MAX_FAILURES);
     }
 
     fn is_above_own(&self, id: &NodeId) -> bool {
-        self.others.get(id).is_some_and(|priority| *priority > self.own)
+        self.priorities.get(id).is_some_and(|priority| *priority > self.own_priority)
     }
 
     fn is_passed_over(&self, id: &NodeId, now: Instant) -> bool {
@@ -117,15 +117,15 @@ impl Leader {
     }
 
     /// Returns `true` if the successor has got `TimeoutNow`.
-    pub(super) fn has_told_successor(&self) -> bool {
-        self.transfer.as_ref().is_some_and(|transfer| transfer.told)
+    pub(super) fn has_sent_timeout_now(&self) -> bool {
+        self.transfer.as_ref().is_some_and(|transfer| transfer.has_sent_timeout_now)
     }
 
     /// Transfers leadership to the most up-to-date linked voter, in place of any other transfer. Returns
     /// `true` if there is one.
     pub(super) fn hand_over(&mut self, common: &mut Common) -> bool {
         self.fail_transfer(common, |_| TransferError::NotLeader);
-        let Some(to) = self.most_advanced(common) else { return false };
+        let Some(to) = self.most_up_to_date(common) else { return false };
         self.begin_transfer(common, to, Vec::new());
         true
     }
@@ -152,7 +152,7 @@ impl Leader {
         }
         let to = match to {
             Some(to) => self.check_successor(common, to).map(|()| to.clone())?,
-            None => self.most_advanced(common).ok_or(TransferError::Alone)?,
+            None => self.most_up_to_date(common).ok_or(TransferError::Alone)?,
         };
         self.begin_transfer(common, to, alloc::vec![requester]);
         Ok(())
@@ -175,7 +175,7 @@ impl Leader {
         }
     }
 
-    pub(super) fn most_advanced(&self, common: &Common) -> Option<NodeId> {
+    pub(super) fn most_up_to_date(&self, common: &Common) -> Option<NodeId> {
         self.voters(common.configuration())
             .filter(|(id, _)| self.follower(id).is_some_and(|follower| follower.linked))
             .max_by_key(|(id, progress)| {
@@ -189,7 +189,7 @@ impl Leader {
         let timeout = common.settings.election_timeout;
         mutate!(timeout, HandOverForever => timeout * (1 << 20));
         let give_up_at = common.now + timeout;
-        self.transfer = Some(Transfer { to, told: false, give_up_at, requesters });
+        self.transfer = Some(Transfer { to, has_sent_timeout_now: false, give_up_at, requesters });
     }
 
     pub(super) fn finish_transfer(&mut self, common: &mut Common) {
@@ -198,8 +198,8 @@ impl Leader {
             .followers
             .get(&transfer.to)
             .is_some_and(|follower| follower.progress.matched == common.log.last().index);
-        if caught_up && !transfer.told {
-            transfer.told = true;
+        if caught_up && !transfer.has_sent_timeout_now {
+            transfer.has_sent_timeout_now = true;
             self.lease.end();
             let to = transfer.to.clone();
             common.send_leader_message(&to, LeaderMessage::TimeoutNow { term: common.term });
@@ -208,14 +208,16 @@ impl Leader {
 
     /// Ends the transfer and notifies the requesters. If `TimeoutNow` was sent, the member may still become
     /// leader.
-    pub(super) fn fail_transfer(&mut self, common: &mut Common, why: fn(NodeId) -> TransferError) {
-        let Some(Transfer { to, told, requesters, .. }) = self.transfer.take() else { return };
+    pub(super) fn fail_transfer(&mut self, common: &mut Common, error: fn(NodeId) -> TransferError) {
+        let Some(Transfer { to, has_sent_timeout_now, requesters, .. }) = self.transfer.take() else {
+            return;
+        };
         self.stable_since = common.now;
-        let why = if told { TransferError::Told(to) } else { why(to) };
+        let error = if has_sent_timeout_now { TransferError::Told(to) } else { error(to) };
         common
-            .asked
+            .answers
             .failed_transfers
-            .extend(requesters.into_iter().map(|requester| (requester, why.clone())));
+            .extend(requesters.into_iter().map(|requester| (requester, error.clone())));
     }
 
     pub(super) fn tick_transfer(&mut self, common: &mut Common) {
@@ -225,7 +227,7 @@ impl Leader {
     }
 
     /// Restarts the wait for stability if a preferred member has linked.
-    pub(super) fn preference_linked(&mut self, common: &Common, peer: &NodeId) {
+    pub(super) fn restart_stability_if_preferred(&mut self, common: &Common, peer: &NodeId) {
         if common.preference.is_above_own(peer) {
             self.stable_since = common.now;
         }
@@ -249,11 +251,11 @@ impl Leader {
             .filter(|(id, _)| {
                 self.follower(id).is_some_and(|follower| follower.linked && self.has_caught_up(follower))
             })
-            .max_by_key(|(id, progress)| (common.preference.others.get(*id), progress.matched))
+            .max_by_key(|(id, progress)| (common.preference.priorities.get(*id), progress.matched))
             .map(|(id, _)| id.clone());
         mutate!(preferred, PreferenceIgnored => None);
         if let Some(to) = preferred {
-            common.preference.tries(&to);
+            common.preference.record_attempt(&to);
             self.begin_transfer(common, to, Vec::new());
         }
     }
@@ -274,8 +276,8 @@ impl Raft {
     /// Transfers leadership to the best of these voters, unless a transfer is in progress.
     pub(crate) fn yield_to(&mut self, voters: &[&NodeId]) {
         let (Role::Leader(leader), common) = (&mut self.role, &mut self.common) else { return };
-        let able = leader.voters(common.configuration()).filter(|(id, _)| voters.contains(id));
-        let best = able.max_by_key(|(id, progress)| {
+        let candidates = leader.voters(common.configuration()).filter(|(id, _)| voters.contains(id));
+        let best = candidates.max_by_key(|(id, progress)| {
             (!common.preference.is_passed_over(id, common.now), common.priority_of(id), progress.matched)
         });
         if let Some(to) = best.filter(|_| leader.transfer.is_none()).map(|(id, _)| id.clone()) {

@@ -23,16 +23,16 @@ fn released() -> Raft {
     raft.tick();
     for pre in [true, false] {
         settle(&mut raft);
-        tell(&mut raft, DurableMessage::VoteReply { term: Term(1), pre, granted: true });
+        deliver(&mut raft, DurableMessage::VoteReply { term: Term(1), pre, granted: true });
     }
     settle(&mut raft);
-    tell(&mut raft, DurableMessage::Appended { term: Term(1), matched: Index(1) });
+    deliver(&mut raft, DurableMessage::Appended { term: Term(1), matched: Index(1) });
     settle(&mut raft);
     while raft.log().last().index < Index(6) {
         raft.propose(Payload::Noop).expect("it leads");
     }
     settle(&mut raft);
-    tell(&mut raft, DurableMessage::Appended { term: Term(1), matched: Index(6) });
+    deliver(&mut raft, DurableMessage::Appended { term: Term(1), matched: Index(6) });
     settle(&mut raft);
     raft.store_mut().begin_snapshot(EntryId::new(5, 1));
     raft.store_mut().end_snapshot();
@@ -47,7 +47,7 @@ fn settle(raft: &mut Raft) -> Vec<Outgoing> {
     raft.take_outgoing().map(|(_, message)| message).collect()
 }
 
-fn tell(raft: &mut Raft, message: DurableMessage) {
+fn deliver(raft: &mut Raft, message: DurableMessage) {
     assert_eq!(raft.receive(&id("b"), Received::DurableMessage(message)), Ok(()));
 }
 
@@ -57,14 +57,14 @@ fn append(raft: &mut Raft, prev: EntryId, terms: &[u64]) -> Vec<DurableMessage> 
     let configuration = EntryId::new(1, 1);
     let append = Append { term: Term(2), log, configuration, prev, commit: Index(0) };
     let genesis = raft.log().genesis().cloned().expect("it has founded");
-    let entry = |(place, term): (usize, &u64)| {
-        let first = place == 0 && prev == EntryId::default();
+    let entry = |(position, term): (usize, &u64)| {
+        let first = position == 0 && prev == EntryId::default();
         let payload = if first { Payload::Genesis(genesis.clone()) } else { Payload::Noop };
         Entry::new(Term(*term), payload)
     };
     let entries = terms.iter().enumerate().map(entry).collect();
-    let heard = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
-    assert_eq!(heard, Ok(()));
+    let received = raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), entries));
+    assert_eq!(received, Ok(()));
     let answers = settle(raft).into_iter().filter_map(|message| match message {
         Outgoing::DurableMessage(message) => Some(message),
         Outgoing::LeaderMessage(..) => None,
