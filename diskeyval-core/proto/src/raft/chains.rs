@@ -43,7 +43,12 @@ impl Chains {
             last.writer == next.writer && last.link.chain == chain
         };
         let last = self.0.iter_mut().rfind(|last| is_same_chain(last))?;
-        (last.link.position == before).then(|| core::mem::replace(last, next).index)
+        if last.link.position != before {
+            return None;
+        }
+        let predecessor = last.index;
+        *last = next;
+        Some(predecessor)
     }
 }
 
@@ -86,7 +91,9 @@ mod tests {
         assert_eq!([extend(1, 7, 0, 10), extend(2, 7, 0, 11), extend(1, 8, 0, 12)], [None; 3]);
         assert_eq!([extend(1, 7, 1, 13), extend(2, 7, 1, 14)], [Some(10), Some(11)]);
         assert_eq!([extend(1, 7, 3, 15), extend(1, 7, 4, 16)], [None; 2], "the link 2 was refused");
-        (0..MAX_CHAINS as u64).for_each(|chain| _ = extend(3, chain, 0, 20 + chain));
+        for chain in 0..MAX_CHAINS as u64 {
+            extend(3, chain, 0, 20 + chain);
+        }
         assert_eq!(extend(1, 8, 1, 5000), None, "the chain is forgotten");
     }
 }

@@ -299,9 +299,8 @@ impl Leader {
         members: &Membership,
         pending: &PendingChange,
     ) -> Result<Step, ReconfigureError> {
-        let addressed = |members: &Membership, member: &Member| match pending.addresses_stored {
-            true => members.clone(),
-            false => with_address(members, member),
+        let addressed = |members: &Membership, member: &Member| {
+            if pending.addresses_stored { members.clone() } else { with_address(members, member) }
         };
         match &pending.change {
             MemberChange::AddLearner { member } => match members.member(&member.node) {

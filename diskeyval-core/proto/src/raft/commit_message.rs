@@ -44,10 +44,11 @@ pub(super) struct CommitMessages {
 impl Common {
     /// Sets what is known about the watches of a peer whose link is about to come up. It tells of them at once.
     pub(super) fn assume_watching(&mut self, peer: &NodeId, version: u16) {
-        match version < WATCH_REPORT_VERSION {
-            true => self.peers.watching.insert(peer.clone()),
-            false => self.peers.watching.remove(peer),
-        };
+        if version < WATCH_REPORT_VERSION {
+            self.peers.watching.insert(peer.clone());
+        } else {
+            self.peers.watching.remove(peer);
+        }
     }
 }
 
@@ -70,7 +71,8 @@ impl Leader {
                         progress.sent_commit = prev.index;
                         common.send_leader_message(peer, LeaderMessage::Append(header.after(prev)));
                     }
-                    prev => is_postponed |= prev.is_some(),
+                    Some(_) => is_postponed = true,
+                    None => {}
                 }
             }
             let commit = common.commit.min(progress.matched);
@@ -78,7 +80,7 @@ impl Leader {
             if commit <= progress.sent_commit {
                 continue;
             }
-            if is_due && !progress.is_held(common.now)
+            if (is_due && !progress.is_held(common.now))
                 || is_awaited(common, peer, progress, self.commit_messages.awaited)
             {
                 progress.sent_commit = commit;
@@ -100,7 +102,10 @@ impl Progress {
         let index = common.commit.min(Index(next.0 - 1));
         let is_news = self.awaited > self.sent_commit && index > self.matched.max(self.sent_commit);
         // A follower with a full disk has rejected the entry.
-        let term = common.log.term(index).filter(|_| is_news && !common.peers.full.contains(peer))?;
+        if !is_news || common.peers.full.contains(peer) {
+            return None;
+        }
+        let term = common.log.term(index)?;
         Some(EntryId { index, term })
     }
 }

@@ -37,7 +37,9 @@ impl KnownMembers {
     pub(super) fn new(settings: &Settings) -> KnownMembers {
         let mut initial: Vec<NodeId> = settings.peers.iter().map(|(id, _)| id.clone()).collect();
         // With discovery, nobody votes by name.
-        initial.extend(settings.discovery.is_none().then(|| settings.node_id.clone()));
+        if settings.discovery.is_none() {
+            initial.push(settings.node_id.clone());
+        }
         initial.small_sort();
         KnownMembers {
             memberships: Vec::new(),
@@ -57,8 +59,7 @@ impl KnownMembers {
 impl Common {
     /// Returns the entry of the configuration that is in force at an index.
     pub(super) fn configuration_at(&self, index: Index) -> Option<EntryId> {
-        let before = self.known.memberships.iter().rev().map(|(entry, _)| *entry);
-        before.into_iter().find(|entry| entry.index <= index)
+        self.known.memberships.iter().map(|(entry, _)| *entry).rfind(|entry| entry.index <= index)
     }
 
     /// Returns `true` if the log holds a membership entry at or after an index.

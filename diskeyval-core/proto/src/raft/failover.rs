@@ -117,16 +117,23 @@ impl Raft {
         }
         common.election.failover.is_released = true;
         if common.is_voter() && common.election_delay() == 0 {
-            let own = common.rank(&common.id);
+            let own_rank = common.rank(&common.id);
             let others = common.configuration().names().filter(|id| *id != peer && **id != common.id);
-            let (before, all) =
-                others.fold((0, 1), |(before, all), id| (before + u32::from(common.rank(id) < own), all + 1));
+            let mut voters_before = 0;
+            let mut voters = 1;
+            for id in others {
+                voters_before += u32::from(common.rank(id) < own_rank);
+                voters += 1;
+            }
             let turn = common.settings.heartbeat / TURNS_PER_HEARTBEAT;
             let refused_at = common.election.failover.refused_at;
             mutate!(refused_at, LateVoterCompetes => None);
             let begin = refused_at.map_or(common.now, |at| common.now.max(at + common.pause_for_other()));
-            self.failover_turns =
-                Some(FailoverTurns { next_at: begin + turn * before, period: turn * all, pre_vote: None });
+            self.failover_turns = Some(FailoverTurns {
+                next_at: begin + turn * voters_before,
+                period: turn * voters,
+                pre_vote: None,
+            });
         }
     }
 
@@ -163,7 +170,8 @@ impl Raft {
     /// Leaves time for the election of a node that has got this node's pre-vote. If two nodes grant each other's pre-votes, only
     /// the first in the order of turns goes on, since both would split the vote.
     pub(super) fn give_way(&mut self, to: &NodeId, request: &VoteRequest) {
-        let (Some(turns), common) = (&mut self.failover_turns, &self.common) else { return };
+        let Some(turns) = &mut self.failover_turns else { return };
+        let common = &self.common;
         if request.last != common.log.last() || common.rank(to) < common.rank(&common.id) {
             turns.pre_vote = None;
         }

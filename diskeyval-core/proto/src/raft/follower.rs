@@ -129,7 +129,10 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         // compared.
         let compacted = usize::try_from(base.index.0 - index.0).unwrap_or(usize::MAX);
         match entries.get(compacted - 1) {
-            None => return common.acknowledge(base.index),
+            None => {
+                common.acknowledge(base.index);
+                return;
+            }
             Some(entry) if entry.term != base.term => {
                 common.fault.get_or_insert(Fault::CommittedOverwritten { at: base.index });
                 return;

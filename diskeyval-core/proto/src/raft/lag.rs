@@ -55,7 +55,7 @@ impl Leader {
     /// Returns `true` if the status shows no lag for a follower. Unlike `has_caught_up`, this holds during a round, too.
     pub(super) fn keeps_up(&self, follower: &Follower) -> bool {
         let Progress { matched, lag, .. } = &follower.progress;
-        self.has_caught_up(follower) || *matched >= self.first_index && lag.is_steady
+        self.has_caught_up(follower) || (*matched >= self.first_index && lag.is_steady)
     }
 }
 

@@ -188,10 +188,11 @@ impl Leader {
             self.remove_follower(peer);
         }
         self.rounds.forget(peer);
-        let of_change = self.change.as_mut().map(|change| &mut change.requesters);
-        let of_transfer = self.transfer.as_mut().map(|transfer| &mut transfer.requesters);
-        for requesters in [of_change, of_transfer].into_iter().flatten() {
-            requesters.retain(|requester| !requester.is_peer(peer));
+        if let Some(change) = &mut self.change {
+            change.requesters.retain(|requester| !requester.is_peer(peer));
+        }
+        if let Some(transfer) = &mut self.transfer {
+            transfer.requesters.retain(|requester| !requester.is_peer(peer));
         }
         // Without a link, the peer cannot receive `TimeoutNow`.
         if self.transfer.as_ref().is_some_and(|transfer| transfer.to == *peer) {
@@ -265,7 +266,8 @@ impl Leader {
 
     fn heartbeat(&mut self, common: &mut Common) {
         self.heartbeat_at = common.now + common.settings.heartbeat;
-        let previous_commit = core::mem::replace(&mut self.commit_at_heartbeat, common.commit);
+        let previous_commit = self.commit_at_heartbeat;
+        self.commit_at_heartbeat = common.commit;
         for Follower { progress, .. } in self.followers.values_mut() {
             progress.lag.on_heartbeat(common.now, progress.matched, previous_commit, common.patience.timeout);
         }
@@ -273,23 +275,40 @@ impl Leader {
             self.last_progress_at = common.now;
         }
         self.comparison.on_heartbeat(common.checkpoints.latest(), &common.id);
-        let overdue_if_sent_by = common.now - common.settings.election_timeout;
-        let mut overdue = None;
-        for follower in self.followers.values_mut() {
-            follower.progress.retry_overdue(overdue_if_sent_by);
-            overdue = overdue.max(follower.progress.overdue(overdue_if_sent_by).filter(|_| follower.linked));
-        }
-        let round = match (self.rounds.current(), overdue) {
-            (Some(round), _) => round,
-            // Any later round also answers the overdue one.
-            (None, Some(before)) if before < common.last_round && !self.lease.is_enabled() => {
-                common.last_round
-            }
-            (None, None) if !self.lease.is_enabled() => 0,
-            (None, _) => common.next_round(),
-        };
+        let overdue_round = self.retry_overdue_appends(common);
+        let round = self.heartbeat_round(common, overdue_round);
         self.send_heartbeats(common, round);
         self.permit_resets(common);
+    }
+
+    /// Retries the appends that have had no effect for an election timeout. If linked followers may still be
+    /// receiving such appends, returns the highest round that was sent before one of them.
+    fn retry_overdue_appends(&mut self, common: &Common) -> Option<u64> {
+        let sent_by = common.now - common.settings.election_timeout;
+        let mut overdue_round = None;
+        for follower in self.followers.values_mut() {
+            follower.progress.retry_overdue(sent_by);
+            if follower.linked {
+                overdue_round = overdue_round.max(follower.progress.overdue(sent_by));
+            }
+        }
+        overdue_round
+    }
+
+    /// Returns the round that a periodic heartbeat carries. Zero means that nothing waits for a confirmation.
+    fn heartbeat_round(&self, common: &mut Common, overdue_round: Option<u64>) -> u64 {
+        if let Some(read_round) = self.rounds.current() {
+            return read_round;
+        }
+        if self.lease.is_enabled() {
+            return common.next_round();
+        }
+        match overdue_round {
+            None => 0,
+            // The confirmation of any later round shows that the overdue append has arrived.
+            Some(round) if round < common.last_round => common.last_round,
+            Some(_) => common.next_round(),
+        }
     }
 
     pub(super) fn send_heartbeats(&mut self, common: &mut Common, round: u64) {
@@ -392,13 +411,16 @@ impl Leader {
         if common.expects_snapshot_transfer() && common.configuration().counts(from, incarnation) {
             common.record_silence(progress.last_contact);
         }
-        (progress.last_contact, progress.is_forwarding) = (Some(common.now), false);
+        progress.last_contact = Some(common.now);
+        progress.is_forwarding = false;
         match *message {
             DurableMessage::Appended { matched, .. } => {
                 // A follower cannot hold more of our log than exists.
-                if matched <= common.log.last().index
-                    && progress.on_appended(matched, common.log.base().index, common.now)
-                {
+                if matched > common.log.last().index {
+                    return Ok(());
+                }
+                let has_advanced = progress.on_appended(matched, common.log.base().index, common.now);
+                if has_advanced {
                     self.last_progress_at = common.now;
                 }
             }
@@ -414,13 +436,15 @@ impl Leader {
                 {
                     progress.matched = hint.index.min(common.log.last().index);
                 }
-                if progress.on_conflict(probed, next_probe) {
+                let will_retry = progress.on_conflict(probed, next_probe);
+                if will_retry {
                     common.metrics.append_entries_failed += 1;
                     common.metrics.append_entries_retries += 1;
                 }
             }
             DurableMessage::Confirmed { round: RECEIVING, .. } if !common.peers.full.contains(from) => {
-                (self.last_progress_at, progress.reports) = (common.now, progress.reports.wrapping_add(1));
+                self.last_progress_at = common.now;
+                progress.reports = progress.reports.wrapping_add(1);
             }
             DurableMessage::Confirmed { round, compared, .. } => {
                 if round <= progress.sent_round {
@@ -431,7 +455,8 @@ impl Leader {
                 }
             }
             DurableMessage::Received { transfer_id, last, offset, .. } => {
-                if progress.received.replace((last, offset)) != Some((last, offset)) {
+                if progress.received != Some((last, offset)) {
+                    progress.received = Some((last, offset));
                     self.last_progress_at = common.now;
                 }
                 common.outbox.snapshots.push(SnapshotMessage::Received {
@@ -494,9 +519,10 @@ impl Leader {
         if !common.is_alone() && !self.followers.values().any(has_more) {
             return;
         }
-        let Some(index) = self.held_by_majority(common).filter(|index| *index > common.commit) else {
+        let Some(index) = self.held_by_majority(common) else { return };
+        if index <= common.commit {
             return;
-        };
+        }
         let is_of_own_term = common.log.term(index) == Some(common.term);
         mutate!(is_of_own_term, CommitsOlderTerms => true);
         if is_of_own_term {

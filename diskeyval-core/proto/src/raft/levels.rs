@@ -103,9 +103,10 @@ impl Leader {
                 unlinked.push(seat.id.clone());
             }
         }
-        match old.is_empty() && unlinked.is_empty() {
-            true => Ok(()),
-            false => Err(LevelError::Members { old, unlinked }),
+        if old.is_empty() && unlinked.is_empty() {
+            Ok(())
+        } else {
+            Err(LevelError::Members { old, unlinked })
         }
     }
 }

@@ -132,7 +132,8 @@ impl Log {
         }
         self.last = EntryId { index: last.next(), term: entry.term };
         self.entries.push(Stored { term: entry.term, bytes: entry.bytes });
-        self.untaken_growth += self.decoded.push_back_mut(entry.payload).most_growth();
+        let payload = self.decoded.push_back_mut(entry.payload);
+        self.untaken_growth += payload.most_growth();
         last.next()
     }
 
@@ -156,7 +157,10 @@ impl Log {
     /// Compacts the entries up to an index, as far as they were taken.
     pub(crate) fn release(&mut self, up_to: Index) {
         let up_to = up_to.min(self.taken);
-        let Some(term) = self.term(up_to).filter(|_| up_to > self.base.index) else { return };
+        if up_to <= self.base.index {
+            return;
+        }
+        let Some(term) = self.term(up_to) else { return };
         let count = usize::try_from(up_to.0 - self.base.index.0).unwrap_or(usize::MAX);
         let bytes: usize = (0..count).filter_map(|at| self.entries.get(at)).map(Stored::size).sum();
         self.bytes -= bytes;
@@ -253,9 +257,10 @@ impl Log {
     /// Returns the index up to which the log can be compacted, so that at most `keep` bytes of entries
     /// remain before `last`.
     pub(crate) fn tail_of(&self, last: Index, keep: u64) -> Index {
-        let Some(position) = self.position(last).filter(|_| self.bytes as u64 > keep) else {
+        if self.bytes as u64 <= keep {
             return self.base.index;
-        };
+        }
+        let Some(position) = self.position(last) else { return self.base.index };
         let mut kept = 0;
         let held = (0..=position).rev().take_while(|at| {
             kept += self.entries.get(*at).map_or(0, Stored::size) as u64;

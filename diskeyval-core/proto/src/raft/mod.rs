@@ -142,7 +142,9 @@ impl Raft {
             self.common.patience.lost_quorum_at = Some(now);
         }
         let is_stuck = !has_lost_quorum && leader.is_stuck(&self.common);
-        self.common.election.steps_aside |= is_stuck;
+        if is_stuck {
+            self.common.election.steps_aside = true;
+        }
         // A leader that cannot store anything steps down, so that another node can lead.
         if has_lost_quorum || is_stuck || self.common.is_disk_stalled() {
             self.common.record_lost_term();
@@ -207,7 +209,7 @@ impl Raft {
             }
             Role::Leader(leader) => leader.deadline(&self.common),
         };
-        let stalls = self.is_leader().then(|| self.common.disk_stalls_at()).flatten();
+        let stalls = if self.is_leader() { self.common.disk_stalls_at() } else { None };
         role_deadline.or(stalls, Timer::Disk).or(self.common.storage_deadline(), Timer::Disk)
     }
 
@@ -281,7 +283,9 @@ impl Raft {
                         if is_later && !request.handed_over && !self.common.election.failover.is_released {
                             self.common.record_lost_term();
                         }
-                        self.follow_up(is_later.then_some(Transition::Follow(request.term, None)));
+                        if is_later {
+                            self.follow_up(Some(Transition::Follow(request.term, None)));
+                        }
                         follower::vote(&mut self.common, from, incarnation, &request);
                     }
                 }
@@ -428,8 +432,8 @@ impl Raft {
                     None
                 }
                 (Claim::OwnVote(term), Role::Candidate(candidate)) => {
-                    let (id, own) = (self.common.id.clone(), self.common.incarnation);
-                    candidate.count_vote(&self.common, &id, own, term, candidate.is_pre())
+                    let common = &self.common;
+                    candidate.count_vote(common, &common.id, common.incarnation, term, candidate.is_pre())
                 }
                 (Claim::OwnEntries(term, last), Role::Leader(leader)) if term == self.common.term => {
                     leader.on_own_entries_durable(last);
@@ -500,7 +504,8 @@ impl Raft {
                 (Role::Leader(alloc::boxed::Box::new(Leader::new(common))), None)
             }
         };
-        (self.role, self.failover_turns) = (role, None);
+        self.role = role;
+        self.failover_turns = None;
         if self.is_leader() {
             self.on_election_won();
         }

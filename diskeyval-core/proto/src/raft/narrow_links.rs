@@ -42,9 +42,10 @@ impl Raft {
                     && is_due(follower.progress.last_contact)
                 {
                     // A follower that answers heartbeats has no acknowledgement waiting.
-                    if core::mem::replace(&mut follower.progress.is_forwarding, true) {
+                    if follower.progress.is_forwarding {
                         leader.last_progress_at = common.now;
                     }
+                    follower.progress.is_forwarding = true;
                     follower.progress.last_contact = Some(common.now);
                 }
             }

@@ -65,7 +65,8 @@ impl Leader {
         let mut halves = common.configuration().halves();
         // If the own disk is the slowest one, or voters change, every follower counts.
         let is_paced = *commits >= BUSY_COMMITS && self.own_matched >= common.commit && common.is_voter();
-        let voters = halves.next().filter(|_| is_paced && halves.next().is_none());
+        let first_half = halves.next();
+        let voters = if is_paced && halves.next().is_none() { first_half } else { None };
         let mut needed = voters.map_or(0, |voters| voters.quorum() - 1);
         for (id, follower) in &mut self.followers {
             let progress = &mut follower.progress;

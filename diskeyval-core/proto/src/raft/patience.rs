@@ -105,7 +105,8 @@ impl Common {
 
     /// Returns the patience and a random part. Without delays, that is between one and two election timeouts.
     fn election_wait(&mut self) -> Duration {
-        let (timeout, patience) = (self.settings.election_timeout, self.patience.timeout);
+        let timeout = self.settings.election_timeout;
+        let patience = self.patience.timeout;
         let wait = if patience == timeout {
             self.prng.once_to_twice(timeout)
         } else {
@@ -151,9 +152,12 @@ impl Common {
     /// Notes the end of a silence of the leader, or of a voter that this node leads.
     #[inline]
     pub(super) fn record_silence(&mut self, since: Option<Instant>) {
-        if let Some(since) = since.filter(|_| self.expects_snapshot_transfer()) {
-            self.patience.longest_silence =
-                self.patience.longest_silence.max(self.now.since(since + self.settings.heartbeat));
+        if let Some(since) = since
+            && self.expects_snapshot_transfer()
+        {
+            // One heartbeat interval of silence is normal.
+            let silence = self.now.since(since + self.settings.heartbeat);
+            self.patience.longest_silence = self.patience.longest_silence.max(silence);
         }
     }
 
@@ -187,7 +191,9 @@ impl Raft {
             Role::Follower | Role::Candidate(_) => self.next_measurement_at(),
         };
         self.common.now = now;
-        if let Some(due) = due.filter(|due| *due < now) {
+        if let Some(due) = due
+            && due < now
+        {
             self.record_late_turn(now.since(due));
         }
         if !self.common.patience.longest_silence.is_zero() {
@@ -202,9 +208,8 @@ impl Raft {
     #[cold]
     fn record_late_turn(&mut self, delay: Duration) {
         let Common { patience, settings, now, .. } = &mut self.common;
-        if delay >= settings.election_timeout / 2
-            && patience.max_timeout.is_some_and(|max_timeout| delay <= max_timeout)
-        {
+        let is_noticeable = delay >= settings.election_timeout / 2;
+        if is_noticeable && patience.max_timeout.is_some_and(|max_timeout| delay <= max_timeout) {
             patience.late_turns.record(delay, *now);
         }
         self.note_delay(delay);
@@ -234,7 +239,8 @@ impl Raft {
         self.common.record_silence(leader_contact);
         let Common { patience, now, .. } = &mut self.common;
         let time_out_of_office = patience.lost_quorum_at.take().map(|at| now.since(at));
-        let was_false_alarm = time_out_of_office.is_some() && time_out_of_office <= patience.max_timeout;
+        let was_false_alarm =
+            time_out_of_office.zip(patience.max_timeout).is_some_and(|(time, max)| time <= max);
         mutate!(was_false_alarm, FalseAlarmIsForgotten => false);
         if was_false_alarm {
             self.note_delay(self.patience());
@@ -243,10 +249,11 @@ impl Raft {
 
     /// Learns from a late turn, from a silence, or from the time that records have waited for the disk.
     pub(crate) fn note_delay(&mut self, delay: Duration) {
-        let Some(max_timeout) = self.common.patience.max_timeout.filter(|max_timeout| delay <= *max_timeout)
-        else {
+        let Some(max_timeout) = self.common.patience.max_timeout else { return };
+        if delay > max_timeout {
+            // An outage, not a delay.
             return;
-        };
+        }
         let needed = max_timeout.min(delay * DELAY_FACTOR);
         let is_longest = needed >= self.common.patience.timeout;
         mutate!(is_longest, NoPatience => false);
@@ -259,14 +266,15 @@ impl Raft {
     fn set_patience(&mut self, timeout: Duration) {
         let common = &mut self.common;
         let timeout = timeout.max(common.settings.election_timeout);
-        let previous = core::mem::replace(&mut common.patience.timeout, timeout);
-        common.patience.halves_at =
-            (timeout > common.settings.election_timeout).then(|| common.now + HALF_LIFE);
+        let increase = timeout.saturating_sub(common.patience.timeout);
+        common.patience.timeout = timeout;
+        let is_raised = timeout > common.settings.election_timeout;
+        common.patience.halves_at = if is_raised { Some(common.now + HALF_LIFE) } else { None };
         match &mut self.role {
             Role::Leader(leader) => leader.known_quorum = None,
             Role::Follower | Role::Candidate(_) if common.is_alone() => {}
             Role::Follower | Role::Candidate(_) => {
-                common.election.election_at = common.election.election_at + timeout.saturating_sub(previous);
+                common.election.election_at = common.election.election_at + increase;
             }
         }
     }

@@ -36,13 +36,13 @@ fn reached_by_each<'h, 'v, T: Ord + Copy>(
 fn reached_by<T: Ord + Copy>(values: impl Iterator<Item = T>, quorum: usize) -> Option<T> {
     let mut highest_first: [Option<T>; MAX_MEMBERS] = [None; MAX_MEMBERS];
     let kept = highest_first.get_mut(..quorum)?;
-    values.map(Some).for_each(|mut value| {
+    for mut value in values.map(Some) {
         for slot in &mut *kept {
             if value > *slot {
                 core::mem::swap(slot, &mut value);
             }
         }
-    });
+    }
     *kept.last()?
 }
 

@@ -175,9 +175,11 @@ impl Leader {
 
     /// Returns the time before which no other node can lead.
     pub(super) fn lease_until(&self, common: &Common) -> Option<Instant> {
+        let until = self.lease.until()?;
         // An outgoing leader is no voter of the new configuration, whose members may elect another leader
         // in spite of the lease.
-        self.lease.until().filter(|_| common.is_voter() && self.is_established(common))
+        let is_valid = common.is_voter() && self.is_established(common);
+        is_valid.then_some(until)
     }
 
     /// Requests a read index. With a valid lease, the answer is immediate.

@@ -63,15 +63,18 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
     // Only membership entries count as more than one.
     let max_entries =
         if common.has_members_from(from) { that_fit_a_batch(fitting.clone()) } else { MAX_BATCH_ENTRIES };
-    let (entries, size) =
-        fitting.take(max_entries).fold((0, 0), |(entries, size), entry| (entries + 1, size + entry.len()));
+    let mut entries = 0;
+    let mut size = 0;
+    for entry in fitting.take(max_entries) {
+        entries += 1;
+        size += entry.len();
+    }
     if entries == 0 && from <= last {
         // Entries that were compacted cannot be sent.
         return None;
     }
     let sent_up_to = Index(prev.index.0 + entries as u64);
-    let sent = progress.sent(common.now);
-    let sent = InFlight { sent, last: sent_up_to, bytes: size };
+    let sent = InFlight { sent: progress.sent(common.now), last: sent_up_to, bytes: size };
     match &mut progress.replication {
         Replication::Probe { asked, .. } => *asked = Some(sent),
         Replication::Stream { next, in_flight, bytes } => {

@@ -35,7 +35,8 @@ impl Leader {
         }
         if !common.log.is_bootstrapped() {
             self.append(common, Payload::Noop);
-            return self.raise_level(common);
+            self.raise_level(common);
+            return;
         }
         self.raise_level(common);
         if self.complete_or_undo_change(common) {
@@ -56,7 +57,8 @@ impl Leader {
                 self.next_change(common, &members)
             }
             None => {
-                self.seats_in_order = Some(entry).filter(|_| is_voter && self.is_in_order(members));
+                let is_in_order = is_voter && self.is_in_order(members);
+                self.seats_in_order = is_in_order.then_some(entry);
                 None
             }
             needed => needed,

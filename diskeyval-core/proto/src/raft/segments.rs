@@ -64,7 +64,9 @@ impl<T: Default> Segments<T> {
         }
         self.released_len += count;
         while self.released_len >= SEGMENT_LEN {
-            self.segments.pop_front().iter().for_each(|segment| prepare(segment));
+            if let Some(segment) = self.segments.pop_front() {
+                prepare(&segment);
+            }
             self.released_len -= SEGMENT_LEN;
         }
         if is(Mutant::ReleasedEntriesStay) {
@@ -161,7 +163,9 @@ mod tests {
     fn a_released_element_is_dropped_at_once() {
         let element = alloc::rc::Rc::new(());
         let mut segments = Segments::default();
-        (0..3 * SEGMENT_LEN).for_each(|_| segments.push(Some(element.clone())));
+        for _ in 0..3 * SEGMENT_LEN {
+            segments.push(Some(element.clone()));
+        }
         for count in [1, 7, SEGMENT_LEN, SEGMENT_LEN - 8, SEGMENT_LEN - 1] {
             segments.release(count, |_| {});
             assert_eq!(alloc::rc::Rc::strong_count(&element) - 1, segments.len());

@@ -94,8 +94,8 @@ impl Raft {
         let configuration = self.configuration();
         let is_in_transfer = move |(id, progress): &(&NodeId, &Progress)| {
             matches!(progress.replication, Replication::Snapshot { .. })
-                || !configuration.counts(id, progress.incarnation)
-                    && progress.matched < configuration.entry().index
+                || (!configuration.counts(id, progress.incarnation)
+                    && progress.matched < configuration.entry().index)
         };
         self.followers().filter(is_in_transfer).map(|(id, progress)| {
             let received = progress.received.map_or(0, |(_, bytes)| bytes);

@@ -169,7 +169,9 @@ fn nothing_is_sent_twice_on_a_slow_link() {
                 _ => None,
             };
             link.pop_front();
-            answer.into_iter().for_each(|answer| deliver(&mut raft, "b", answer));
+            if let Some(answer) = answer {
+                deliver(&mut raft, "b", answer);
+            }
         }
         if link.is_empty() {
             room = 0;
@@ -360,9 +362,10 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
         raft.link_down(&id("b"));
         raft.note_new_process(&id("b"));
         raft.link_up(&id("b"), Incarnation(2));
-        let reply = match has_entries {
-            true => DurableMessage::Appended { term: Term(1), matched: index },
-            false => DurableMessage::Conflict { term: Term(1), probed: Index(1), hint },
+        let reply = if has_entries {
+            DurableMessage::Appended { term: Term(1), matched: index }
+        } else {
+            DurableMessage::Conflict { term: Term(1), probed: Index(1), hint }
         };
         assert_eq!(raft.receive(&id("b"), Received::DurableMessage(reply)).is_ok(), has_entries);
         settle(&mut raft);

@@ -151,7 +151,10 @@ impl Leader {
             return Err(TransferError::NotLeader);
         }
         let to = match to {
-            Some(to) => self.check_successor(common, to).map(|()| to.clone())?,
+            Some(to) => {
+                self.check_successor(common, to)?;
+                to.clone()
+            }
             None => self.most_up_to_date(common).ok_or(TransferError::Alone)?,
         };
         self.begin_transfer(common, to, alloc::vec![requester]);
@@ -275,12 +278,16 @@ impl Raft {
 
     /// Transfers leadership to the best of these voters, unless a transfer is in progress.
     pub(crate) fn yield_to(&mut self, voters: &[&NodeId]) {
-        let (Role::Leader(leader), common) = (&mut self.role, &mut self.common) else { return };
+        let Role::Leader(leader) = &mut self.role else { return };
+        if leader.transfer.is_some() {
+            return;
+        }
+        let common = &mut self.common;
         let candidates = leader.voters(common.configuration()).filter(|(id, _)| voters.contains(id));
         let best = candidates.max_by_key(|(id, progress)| {
             (!common.preference.is_passed_over(id, common.now), common.priority_of(id), progress.matched)
         });
-        if let Some(to) = best.filter(|_| leader.transfer.is_none()).map(|(id, _)| id.clone()) {
+        if let Some(to) = best.map(|(id, _)| id.clone()) {
             leader.begin_transfer(common, to, Vec::new());
         }
     }
