@@ -41,6 +41,7 @@ impl Common {
         incarnation: Incarnation,
         sender_configuration: EntryId,
     ) -> bool {
+        // Of two configurations, the one with the later term is newer, as for logs.
         let recency = |entry: EntryId| (entry.term, entry.index);
         let committed = self.possible_configurations().next().map(Configuration::entry).unwrap_or_default();
         self.possible_configurations().any(|members| members.counts(from, incarnation))

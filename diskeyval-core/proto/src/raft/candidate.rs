@@ -7,12 +7,16 @@ use crate::raft::message::{DurableMessage, VoteRequest};
 use crate::small::SmallSet;
 use crate::types::{Configuration, Incarnation, NodeId, Term};
 
+/// A pre-vote or an election in progress.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Candidate {
     /// The term of the election; for a pre-vote, the term that it would have.
     term: Term,
+    /// Whether this is a pre-vote, which changes no term and no vote (dissertation, 9.6).
     pre: bool,
+    /// Whether the leader requested this election with `TimeoutNow`.
     handed_over: bool,
+    /// The voters that have granted their votes, including this node once its own vote counts.
     granted: SmallSet<NodeId>,
 }
 
@@ -55,6 +59,7 @@ impl Candidate {
         self.pre
     }
 
+    /// Requests the votes of all other voters.
     fn ask_all(&mut self, common: &mut Common) {
         let others: alloc::vec::Vec<NodeId> =
             common.configuration().names().filter(|name| **name != common.id).cloned().collect();
@@ -63,6 +68,7 @@ impl Candidate {
         }
     }
 
+    /// Requests the vote of a peer, if it is a linked voter.
     pub(super) fn ask(&mut self, common: &mut Common, peer: &NodeId) {
         if !common.configuration().names().any(|name| name == peer) {
             return;
@@ -82,7 +88,8 @@ impl Candidate {
         common.send_durable_message(peer, DurableMessage::VoteRequest(request));
     }
 
-    /// Counts a vote. It must belong to the current round, come from a voter, and counts only once.
+    /// Counts a granted vote, and returns the next role if that makes a majority. The vote must belong to
+    /// this election, come from a voter, and counts only once.
     pub(super) fn count_vote(
         &mut self,
         common: &Common,

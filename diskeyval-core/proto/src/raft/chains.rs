@@ -1,5 +1,6 @@
 //! Fills in the placeholders of a batch as the leader appends it (`types/batch/placeholder.rs`).
 //!
+//! A *chain* is a series of updates of one key, each sent without waiting for the one before; a *link* is one of them.
 //! A link of a chain expects its key to have the index of the link before as its revision. Only that entry can give the key this
 //! revision, so the link applies only if its predecessor did. If the leader does not know the predecessor, the link does not match.
 
@@ -9,7 +10,7 @@ use super::{Raft, Role};
 use crate::mutants::{Mutant, is};
 use crate::types::{ChainLink, Index, Operations, Placeholder, SessionId};
 
-/// So many chains are remembered. The links of a chain arrive within a round trip.
+/// The number of chains that a leader remembers. The links of a chain arrive within a round trip.
 const MAX_CHAINS: usize = 1024;
 
 /// The last links of the latest chains in this term, the oldest first.
@@ -21,11 +22,12 @@ struct LastLink {
     /// The session of the node or client that has numbered the chain.
     writer: u64,
     link: ChainLink,
+    /// The log index of the link.
     index: Index,
 }
 
 impl Chains {
-    /// Notes the index of a link, and returns that of its predecessor.
+    /// Records the index of a link, and returns the index of its predecessor.
     fn extend(&mut self, next: LastLink) -> Option<Index> {
         let ChainLink { chain, position } = next.link;
         let Some(before) = position.checked_sub(1) else {

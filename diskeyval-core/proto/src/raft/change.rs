@@ -9,7 +9,7 @@
 //!    only the incoming half. So two majorities of different configurations always share a voter.
 //! 4. Until the first entry is committed, CheckQuorum of its leader counts only the outgoing half. If the
 //!    leader loses contact with the incoming half, it undoes the change with an entry that restores the
-//!    former voters. No node can have gone further, since only this leader appends in its term. A later
+//!    previous voters. No node can have gone further, since only this leader appends in its term. A later
 //!    leader cannot know that, and completes the change.
 //! 5. A removed leader does not count from the second entry on, accepts no proposals, and steps down when
 //!    that entry is committed. It asks the most up-to-date voter to take over. Until it knows that the entry
@@ -33,7 +33,9 @@ use crate::types::{
 /// A membership change in progress.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct PendingChange {
+    /// The requested change.
     change: MemberChange,
+    /// The nodes that wait for the result.
     pub(super) requesters: Vec<Requester>,
     /// Members that were added as learners for this change.
     added_learners: Vec<NodeId>,
@@ -48,8 +50,8 @@ pub(super) struct PendingChange {
     give_up_at: Instant,
     /// What the change waits for.
     waits_for: Option<ReconfigureError>,
-    /// Why the change failed. An entry undoes its former ones. Until that is committed, a later leader may
-    /// still complete the change, so the requesters are not notified before.
+    /// Why the change failed. An entry undoes its earlier entries. Until that entry is committed, a later
+    /// leader may still complete the change, so the requesters are not notified before.
     failed: Option<ReconfigureError>,
 }
 
@@ -72,7 +74,8 @@ pub(crate) enum ReconfigureError {
     Lagging(NodeId),
     /// There was no contact with a majority of the new voters.
     NoMajority,
-    /// The same, after the change of voters had begun. It was undone.
+    /// There was no contact with a majority of the new voters after the change of voters had begun, so it was
+    /// undone.
     Undone,
 }
 
@@ -134,6 +137,7 @@ impl Raft {
 }
 
 impl Leader {
+    /// Starts a change, or adds a requester to the same change in progress.
     fn ask_change(
         &mut self,
         common: &Common,
@@ -277,6 +281,7 @@ impl Leader {
         }
     }
 
+    /// Ends the change, and reports the result to its requesters.
     fn end_change(&mut self, common: &mut Common, result: Result<Index, ReconfigureError>) {
         let requesters = self.change.take().map(|pending| pending.requesters).unwrap_or_default();
         common.answers.changes.extend(requesters.into_iter().map(|requester| (requester, result.clone())));
@@ -293,6 +298,7 @@ impl Leader {
         waits.map(|pending| pending.give_up_at).filter(|at| *at > common.now)
     }
 
+    /// Returns the next step from these members towards the requested change.
     fn step(
         &self,
         common: &Common,
@@ -386,11 +392,13 @@ impl Leader {
         Ok(Step::Append(next))
     }
 
+    /// Returns `true` if the admitted incarnation of a member is linked.
     fn is_linked_in(&self, seat: &Seat) -> bool {
         self.follower(&seat.id)
             .is_some_and(|follower| follower.linked && seat.bound == Some(follower.progress.incarnation))
     }
 
+    /// Returns `true` if the admitted incarnation of a member is this leader, or is linked and has caught up.
     pub(super) fn is_ready_to_vote(&self, common: &Common, seat: &Seat) -> bool {
         (seat.id == common.id && seat.bound == Some(common.incarnation))
             || self
@@ -443,6 +451,7 @@ fn with_address(members: &Membership, member: &Member) -> Membership {
     members.with(&member.node, |seat| seat.address = member.address.clone().or(seat.address.take()))
 }
 
+/// Returns the step that appends `next`, unless it changes nothing.
 fn or_done(next: Membership, members: &Membership) -> Step {
     if next == *members { Step::Done } else { Step::Append(next) }
 }

@@ -13,6 +13,7 @@ use crate::types::{EntryId, Half, Instant};
 pub(super) struct KnownQuorum {
     /// The configuration, and whether only its outgoing half counted.
     basis: (EntryId, bool),
+    /// The last contact with a majority, plus the patience (the adaptive election timeout).
     until: Instant,
 }
 
@@ -41,6 +42,7 @@ impl Leader {
         Some(known.until)
     }
 
+    /// Returns what a cached quorum depends on, besides the contacts.
     fn quorum_basis(&self, common: &Common) -> (EntryId, bool) {
         (common.configuration().entry(), self.can_undo_change(common))
     }
@@ -64,7 +66,8 @@ impl Leader {
         last_contact
     }
 
-    /// Returns `true` if enough members for a majority had recent contact, learners included.
+    /// Returns `true` if enough members for a majority had recent contact, learners included. Only a mutant
+    /// uses it.
     fn has_contact_with_any_majority(&self, common: &Common) -> bool {
         let is_recent =
             |at: &Option<Instant>| at.is_some_and(|at| common.now.since(at) < common.patience.timeout);

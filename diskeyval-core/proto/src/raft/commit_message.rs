@@ -1,4 +1,4 @@
-//! Commit messages: they tell a follower what is committed when no entries follow that would tell it.
+//! Commit messages: they send the commit index to a follower when no entries follow that would carry it.
 //!
 //! Appends and heartbeats carry the commit index, too. So a commit message is postponed in case entries follow
 //! soon, but not if the follower waits for it:
@@ -6,7 +6,7 @@
 //! 1. One of the entries is a write of the follower or of its clients.
 //! 2. The follower has asked for a read.
 //! 3. One of the entries is no write, but changes members or sessions, or begins a term.
-//! 4. Programs of the follower watch for changes. A follower with an older protocol version cannot tell whether
+//! 4. Programs of the follower watch for changes. A follower with an older protocol version cannot report whether
 //!    they do.
 //!
 //! A follower for which entries are held (`pacing.rs`) needs no commit message, since those entries follow soon.
@@ -26,10 +26,10 @@ use crate::raft::progress::{Progress, Replication};
 use crate::raft::{Raft, Role};
 use crate::types::{EntryId, Index, Instant, NodeId};
 
-/// The lowest protocol version with which a node tells that its programs watch for changes.
+/// The lowest protocol version with which a node reports that its programs watch for changes.
 const WATCH_REPORT_VERSION: u16 = 3;
 
-/// For how long a commit message is postponed at most.
+/// The longest time for which a commit message is postponed.
 const PAUSE: Duration = Duration::from_millis(1);
 
 /// The commit messages that a leader has postponed.
@@ -42,7 +42,8 @@ pub(super) struct CommitMessages {
 }
 
 impl Common {
-    /// Sets what is known about the watches of a peer whose link is about to come up. It tells of them at once.
+    /// Sets what is known about the watches of a peer whose link is about to come up. A newer peer reports
+    /// its watches at once; an older one is assumed to have some.
     pub(super) fn assume_watching(&mut self, peer: &NodeId, version: u16) {
         if version < WATCH_REPORT_VERSION {
             self.peers.watching.insert(peer.clone());
@@ -53,7 +54,7 @@ impl Common {
 }
 
 impl Leader {
-    /// Tells the followers up to which entry of their logs everything is committed, if they do not know it
+    /// Notifies the followers up to which entry of their logs everything is committed, if they do not know it
     /// yet.
     pub(super) fn send_commit_messages(&mut self, common: &mut Common, header: &AppendHeader) {
         let is_due = self.commit_messages.due_at.is_some_and(|at| common.now >= at);
@@ -147,7 +148,7 @@ impl Raft {
         })
     }
 
-    /// Notes that a peer waits until the last entry of the log is committed.
+    /// Records that a peer waits until the last entry of the log is committed.
     pub(crate) fn note_awaited_by(&mut self, peer: &NodeId) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(peer)
@@ -156,7 +157,7 @@ impl Raft {
         }
     }
 
-    /// Notes whether programs of a linked peer watch for changes.
+    /// Records whether programs of a linked peer watch for changes.
     pub(crate) fn note_watching(&mut self, peer: &NodeId, is_watching: bool) {
         if is_watching && self.common.peers.links.contains_key(peer) {
             self.common.peers.watching.insert(peer.clone());

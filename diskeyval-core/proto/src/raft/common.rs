@@ -1,4 +1,10 @@
-//! The data that all roles share: term and vote, log, configuration, and outgoing messages.
+//! The state that all roles share: term and vote, log, commit index, election timer and outgoing messages.
+//!
+//! This is the only file of `raft/` that writes to the store. Each write returns a [`Receipt`]. Whatever
+//! relies on a write, such as a vote or an acknowledgement, is a [`Claim`], and waits in the [`Gate`] until
+//! that receipt is durable. The *hard state* is the current term together with the vote in it.
+//!
+//! A *turn* is one step of the engine: it handles all inputs that have arrived, and then sends its output.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -27,50 +33,68 @@ use crate::types::{
     Entry, EntryId, Fault, Incarnation, Index, Metrics, NodeId, Payload, Settings, StorageKind, Term,
 };
 
+/// The state of a node that outlasts its changes of role.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Common {
+    /// The id of this node.
     pub(super) id: NodeId,
+    /// The random id of this node's stored data. A node that loses its data gets a new one.
     pub(super) incarnation: Incarnation,
     pub(super) settings: RaftSettings,
+    /// The time of the current turn, set by [`Raft::wake`].
     pub(super) now: Instant,
+    /// The source of election jitter and of cluster ids.
     pub(super) prng: Prng,
+    /// The latest term that this node has entered. It never decreases.
     pub(super) term: Term,
     pub(super) vote: Vote,
     pub(super) log: Log,
     pub(super) disk: LogStorage,
+    /// The configurations in the log, and the addresses of the members.
     pub(super) known: KnownMembers,
+    /// The highest index that is known to be committed. It never decreases.
     pub(super) commit: Index,
+    /// The leader of the current term, if this node knows it. A leader has its own id here.
     pub(super) leader: Option<NodeId>,
     pub(super) election: ElectionTimer,
+    /// The adaptive election timeout.
     pub(super) patience: Patience,
     pub(super) peers: LinkedPeers,
     pub(super) outbox: Outbox,
+    /// The number of the last round of heartbeats, in any term (`read_index.rs`).
     pub(super) last_round: u64,
     pub(super) answers: Answers,
+    /// The leader priorities of the members.
     pub(super) preference: Preference,
+    /// Recent hashes of the state machine, for the comparison with other members.
     pub(super) checkpoints: Checkpoints,
     pub(super) metrics: Metrics,
+    /// The first fatal error. The engine halts the node when it is set.
     pub(super) fault: Option<Fault>,
 }
 
-/// The vote in the current term, and the receipt for storing term and vote.
+/// The vote of this node in the current term.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Vote {
+    /// The node that got the vote (`votedFor` in the paper).
     candidate: Option<NodeId>,
     /// The incarnation that got the vote. It is not stored, so after a restart no process gets this vote
     /// again.
     incarnation: Option<Incarnation>,
+    /// The receipt for the last write of the hard state.
     receipt: Receipt,
 }
 
-/// The stored log, and the messages that wait for the storage.
+/// The store of log and hard state, and the claims that wait for it.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct LogStorage {
     /// The receipt for the last change of the log.
     log_receipt: Receipt,
-    /// The last entry that an earlier run of this node has stored.
+    /// The last entry that was read from the disk at the start, or the end of an installed snapshot.
+    /// Truncation lowers it.
     pub(super) recalled: Index,
     store: Store,
+    /// The claims whose writes are not durable yet.
     gate: Gate<Claim>,
 }
 
@@ -79,18 +103,20 @@ pub(super) struct LogStorage {
 pub(super) struct ElectionTimer {
     /// The incarnation of the leader that this node follows.
     leader_incarnation: Option<Incarnation>,
+    /// The last contact with a leader. A restart counts as one; see [`Raft::begin`].
     pub(super) leader_contact: Option<Instant>,
+    /// Whether this node may replace a crashed leader before the timer is due.
     pub(super) failover: Failover,
     /// The time at which an election starts.
     pub(super) election_at: Instant,
-    /// This node was leader and could not replicate its log. Other nodes get the chance to be elected
-    /// first.
+    /// Set when this node gave up leadership because it was slow or could not replicate its log. It delays
+    /// its elections until there is a leader again, so that another node can win.
     pub(super) steps_aside: bool,
-    /// This node may not start an election, and no leader has contacted it for an election timeout.
+    /// Set when the timer expires on a node that has links but may not start an election.
     pub(super) found_no_leader: bool,
 }
 
-/// The linked members.
+/// What this node knows about the peers to which it has a link (a connection).
 #[derive(Clone, Debug, Hash)]
 pub(super) struct LinkedPeers {
     /// The incarnation at the other end of each link.
@@ -107,9 +133,10 @@ pub(super) struct LinkedPeers {
     pub(super) versions: SmallMap<NodeId, u16>,
 }
 
-/// The results of requests to this node.
+/// The results of requests to the leader. The engine takes them in each turn.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Answers {
+    /// The read index for each requester. `None` means that it has to ask another leader.
     pub(super) reads: Vec<(Requester, Option<Index>)>,
     /// Leadership transfers that failed, and why.
     pub(super) failed_transfers: Vec<(Requester, TransferError)>,
@@ -120,8 +147,10 @@ pub(super) struct Answers {
 /// Messages that are sent at the end of the turn.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Outbox {
-    /// The last entry that our log shares with the leader's. It is acknowledged at the end of the turn.
+    /// The last entry that our log is known to share with the leader's. One acknowledgement for it is sent at
+    /// the end of the turn.
     pending_ack: Option<Index>,
+    /// The messages that may leave now, each with its receiver.
     pub(super) outgoing: VecDeque<(NodeId, Outgoing)>,
     /// Messages about snapshots. The engine handles them, because it has the state.
     pub(super) snapshots: Vec<SnapshotMessage>,
@@ -190,7 +219,8 @@ impl Common {
         common
     }
 
-    /// Follows `leader`, or nobody, in a term that is not lower than the current one.
+    /// Enters a term that is not lower than the current one, follows `leader` or nobody, and restarts the
+    /// election timer.
     pub(super) fn enter_term(&mut self, term: Term, leader: Option<NodeId>) {
         assert!(term >= self.term, "terms never go back");
         if term == self.term
@@ -235,8 +265,8 @@ impl Common {
         self.outbox.pending_ack = None;
     }
 
-    /// Stores the incarnation of a linked peer. If it has the node id of the leader but another
-    /// incarnation, it is not the leader.
+    /// Records the incarnation of a peer whose link has come up. If the peer has the node id of the leader
+    /// but another incarnation, it is not the leader, and this node no longer knows one.
     pub(super) fn set_peer_incarnation(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.peers.links.insert(peer.clone(), incarnation);
         let replaces_leader =
@@ -257,6 +287,7 @@ impl Common {
         }
     }
 
+    /// Writes term and vote to the store.
     fn save_hard_state(&mut self) {
         let vote = self.vote.candidate.as_ref();
         mutate!(vote, VoteNotStored => None);
@@ -278,7 +309,7 @@ impl Common {
         is_same
     }
 
-    /// Enters the next term and votes for this node.
+    /// Enters the next term and votes for this node. The vote counts once it is durable.
     pub(super) fn enter_next_term_as_candidate(&mut self) {
         self.enter_term(self.term.next(), None);
         self.cast_vote(&self.id.clone(), self.incarnation);
@@ -296,7 +327,7 @@ impl Common {
         self.last_round
     }
 
-    /// Appends an entry to the log, and stores it.
+    /// Appends an entry to the log, writes it to the store, and returns its index.
     #[inline(always)]
     pub(super) fn push(&mut self, entry: Entry) -> Index {
         self.disk.store.admit_level(entry.payload.level());
@@ -306,7 +337,7 @@ impl Common {
         self.push_in_memory(entry)
     }
 
-    /// Appends an entry in memory. A configuration is in force from here on.
+    /// Appends an entry without writing it to the store. A configuration is in force from here on.
     #[inline(always)]
     pub(super) fn push_in_memory(&mut self, entry: Entry) -> Index {
         let term = entry.term;
@@ -336,6 +367,7 @@ impl Common {
         self.disk.log_receipt = self.disk.store.record(|| Record::Truncate { behind: index });
     }
 
+    /// Removes the entries after an index, and their configurations, without writing to the store.
     fn truncate_in_memory(&mut self, index: Index) {
         self.disk.recalled = self.disk.recalled.min(index);
         self.log.truncate_after(index);
@@ -346,13 +378,13 @@ impl Common {
         self.update_own_role();
     }
 
-    /// Removes the log up to an index, as far as there is a durable snapshot.
+    /// Compacts the log up to an index, but not beyond the durable snapshot.
     pub(super) fn release_log(&mut self, up_to: Index) {
         self.log.release(up_to.min(self.disk.store.durable_snapshot().index));
         let base = self.log.base().index;
-        // The last of these configurations is still in force.
-        let before = self.known.memberships.iter().take_while(|(entry, _)| entry.index <= base).count();
-        self.known.memberships.drain(..before.saturating_sub(1));
+        // Of the compacted configurations, the last one is still in force at the start of the log.
+        let compacted = self.known.memberships.iter().take_while(|(entry, _)| entry.index <= base).count();
+        self.known.memberships.drain(..compacted.saturating_sub(1));
     }
 
     /// Replaces the log by a snapshot. The snapshot is durable, and newer than our commit index.
@@ -396,7 +428,7 @@ impl Common {
         self.send(to.clone(), Outgoing::LeaderMessage(message, 0));
     }
 
-    /// Sends a durable message once the current term and vote are durable.
+    /// Sends a message once the current term and vote are durable.
     pub(super) fn send_durable_message(&mut self, to: &NodeId, message: DurableMessage) {
         let claim = self.claim(to.clone(), message);
         if matches!(claim, Claim::ToPeer(_, _, DurableMessage::VoteReply { granted: true, .. }))
@@ -419,14 +451,14 @@ impl Common {
         self.hold_until(self.disk.log_receipt.clone(), claim);
     }
 
-    /// Notes that our log equals the leader's up to this entry. One acknowledgement is sent at the end of
+    /// Records that our log equals the leader's up to this entry. One acknowledgement is sent at the end of
     /// the turn.
     pub(super) fn acknowledge(&mut self, matched: Index) {
         self.outbox.pending_ack = self.outbox.pending_ack.max(Some(matched));
     }
 
-    /// Sends the acknowledgement of this turn. If a node installs a snapshot while it knows no leader, it
-    /// acknowledges once it follows the leader of its term.
+    /// Sends the pending acknowledgement once the log is durable. If a node installs a snapshot while it
+    /// knows no leader, the acknowledgement stays pending until it follows the leader of its term.
     pub(super) fn acknowledge_when_durable(&mut self) {
         let Some(leader) = self.leader.clone() else {
             if self.outbox.pending_ack.is_some() && is(Mutant::AckNeedsLeaderAtOnce) {
@@ -445,12 +477,13 @@ impl Common {
         self.hold_until(self.disk.log_receipt.and(&self.vote.receipt), claim);
     }
 
+    /// Binds a message to the incarnation of its receiver that is linked now.
     fn claim(&self, to: NodeId, message: DurableMessage) -> Claim {
         let incarnation = self.peers.links.get(&to).copied();
         Claim::ToPeer(to, incarnation, message)
     }
 
-    /// Returns `true` if another incarnation of the peer is linked now.
+    /// Returns `true` if the peer is linked with another incarnation than the given one.
     pub(super) fn is_replaced(&self, peer: &NodeId, incarnation: Option<Incarnation>) -> bool {
         let Some(linked) = self.peers.links.get(peer) else { return false };
         let is_replaced = incarnation.is_some_and(|incarnation| incarnation != *linked);
@@ -486,6 +519,7 @@ impl Common {
         needs_reserve
     }
 
+    /// Returns the size of the records that wait for the disk.
     pub(super) fn queued_bytes(&self) -> usize {
         self.disk.store.queued_bytes()
     }
@@ -494,6 +528,7 @@ impl Common {
         self.disk.store.kind()
     }
 
+    /// Returns since when the disk has had work without finishing any.
     pub(super) fn busy_since(&self) -> Option<Instant> {
         self.disk.store.busy_since()
     }
@@ -511,6 +546,8 @@ impl Common {
         Some(self.recall(recalled, base))
     }
 
+    /// Restores incarnation, hard state and log from what an earlier process run has stored. `base` is the
+    /// snapshot that the log follows.
     fn recall(&mut self, mut recalled: Recalled, base: Option<Base>) -> Result<Recalled, String> {
         self.incarnation = recalled.incarnation;
         self.update_own_role();
@@ -549,6 +586,7 @@ impl Common {
         durable_records
     }
 
+    /// Queues a message that may leave at once.
     #[inline]
     pub(super) fn send(&mut self, to: NodeId, message: Outgoing) {
         self.outbox.outgoing.push_back((to, message));
@@ -590,7 +628,7 @@ impl Raft {
         self.common.outbox.pending_ack.take_if(|_| self.common.leader.is_none());
     }
 
-    /// Writes all entries after the durable snapshot again.
+    /// Writes all entries after the durable snapshot to the store again.
     pub(crate) fn rewrite_log(&mut self) {
         let Common { disk: LogStorage { store, .. }, log, .. } = &mut self.common;
         store.rewrite(log.entries(store.durable_snapshot().index.next()).cloned());

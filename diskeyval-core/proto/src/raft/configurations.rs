@@ -15,13 +15,16 @@ pub(super) struct KnownMembers {
     /// All configurations in the log, and the last one before its start. The last one is in force,
     /// committed or not.
     pub(super) memberships: Vec<(EntryId, Membership)>,
-    /// The initial members with this node. They count as long as the log is empty.
+    /// The initial members from the options; this node is one of them unless it uses discovery. They count as
+    /// long as the log is empty.
     initial: Vec<NodeId>,
     /// The addresses of the other initial members, from the options.
     pub(super) listed: Vec<(NodeId, Address)>,
     /// The addresses that the members report themselves, including this node.
     pub(super) announced: SmallMap<NodeId, Address>,
+    /// Whether this node may vote and campaign while its log is empty. The engine sets it.
     pub(super) may_bootstrap: bool,
+    /// Cached, because each turn needs it.
     own_role: OwnRole,
 }
 
@@ -67,6 +70,7 @@ impl Common {
         self.known.memberships.last().is_some_and(|(entry, _)| entry.index >= index)
     }
 
+    /// Updates the cached role. Call this after each change of the configurations or of the own incarnation.
     pub(super) fn update_own_role(&mut self) {
         self.known.own_role = self.compute_own_role();
     }
@@ -94,6 +98,7 @@ impl Common {
         self.own_role().is_voter
     }
 
+    /// Returns the configuration in force: the last one in the log, committed or not.
     pub(super) fn configuration(&self) -> Configuration<'_> {
         match self.known.memberships.last() {
             Some((entry, members)) => Configuration::Seats(*entry, members),
@@ -101,8 +106,8 @@ impl Common {
         }
     }
 
-    /// Returns the latest configuration that is known to be committed, and all later ones, since a leader
-    /// may truncate any of those.
+    /// Returns the latest configuration that is known to be committed, and all later ones, since a leader may
+    /// truncate any uncommitted configuration.
     pub(super) fn possible_configurations(&self) -> impl Iterator<Item = Configuration<'_>> {
         let is_committed = |(entry, _): &(EntryId, Membership)| entry.index <= self.commit;
         let committed_position = self.known.memberships.iter().rposition(is_committed).unwrap_or(0);

@@ -35,13 +35,14 @@ impl Raft {
         matches!(&self.role, Role::Leader(leader) if leader.is_ready_to_vote(&self.common, seat))
     }
 
-    /// Returns the addresses of all members in the log, former ones too.
+    /// Returns the addresses of all members in the log, including removed members.
     pub(crate) fn addresses_in_log(&self) -> impl Iterator<Item = &Address> {
         let seats = self.common.known.memberships.iter().flat_map(|(_, members)| members.members());
         seats.filter_map(|seat| seat.address.as_ref())
     }
 
-    /// Lets another process of a member show that it has the entries that the last one lacked. That one may have been a copy.
+    /// Lets a new process of a member show that it has the entries that the previous process lacked. The
+    /// previous process may have been a clone.
     pub(crate) fn note_new_process(&mut self, id: &NodeId) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(progress) = leader.lost_entries.remove(id)
@@ -51,7 +52,7 @@ impl Raft {
         }
     }
 
-    /// Notes that a follower writes a snapshot to its disk.
+    /// Records a follower's report that it is writing a snapshot to its disk.
     pub(crate) fn note_report(&mut self, from: &NodeId) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(from)

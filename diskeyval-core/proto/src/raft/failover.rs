@@ -1,10 +1,11 @@
 //! Fast failover: a crashed leader is replaced when its connections close, without an election timeout.
 //!
-//! Only lease reads rely on a follower's loyalty for safety (`lease.rs`). For all else, loyalty only prevents needless elections.
+//! A follower is *loyal*: it refuses other candidates for an election timeout after a contact with its leader.
+//! Only lease reads rely on that for safety (`lease.rs`). For all else, loyalty only prevents needless elections.
 //!
 //! 1. A node that uses no lease reads declares that on each new link. A leader's message over a link without that declaration
 //!    *binds* the follower for an election timeout, and so does a restart. Nothing shortens that promise.
-//! 2. A follower is *released* when the link to its leader breaks and no promise binds it, until it hears a leader again.
+//! 2. A follower is *released* when the link to its leader breaks and no promise binds it, until a leader contacts it again.
 //! 3. A released node grants pre-votes and votes although its last contact with a leader is recent.
 //! 4. Released voters ask for pre-votes in turn, again and again: others may see the close later, or have longer logs. A new term
 //!    or the election timer ends the turns. Granting a pre-vote pauses them, and so does a pre-vote that came just before the
@@ -30,14 +31,18 @@ const TURNS_PER_HEARTBEAT: u32 = 10;
 pub(super) struct Failover {
     /// The last contact on which a lease may rely.
     pub(super) promised_at: Option<Instant>,
+    /// Set when the link to the leader breaks and no promise binds this node (rule 2). Any contact with a
+    /// leader clears it.
     pub(super) is_released: bool,
     /// When loyalty alone last made this node refuse a pre-vote. The other node may win without it, or asks again.
     pub(super) refused_at: Option<Instant>,
 }
 
-/// The turns of a released voter.
+/// The times at which a released voter asks for pre-votes. The voters take turns, so that they do not split
+/// the vote.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct FailoverTurns {
+    /// When this node asks for pre-votes next.
     pub(super) next_at: Instant,
     /// The time in which all voters have had a turn.
     period: Duration,
@@ -46,7 +51,7 @@ pub(super) struct FailoverTurns {
 }
 
 impl Common {
-    /// Notes a message of the leader.
+    /// Records a message of the leader, which renews this node's loyalty.
     #[inline]
     pub(super) fn record_leader_contact(&mut self, leader: &NodeId) {
         self.end_leader_silence();
@@ -67,11 +72,12 @@ impl Common {
         self.settings.election_timeout / 3
     }
 
-    /// Returns the place of a voter in the order of turns: preferred leaders come first.
+    /// Returns the position of a voter in the order of turns: preferred leaders come first.
     fn rank<'i>(&self, id: &'i NodeId) -> (Reverse<u8>, &'i NodeId) {
         (Reverse(self.priority_of(id)), id)
     }
 
+    /// Returns the leader priority of a node; zero if it is not known.
     pub(super) fn priority_of(&self, id: &NodeId) -> u8 {
         if *id == self.id {
             self.preference.own_priority
@@ -93,7 +99,7 @@ impl Raft {
         self.common.election.failover.is_released
     }
 
-    /// Notes whether a peer uses lease reads, for as long as its link lasts.
+    /// Records whether a peer uses lease reads, for as long as its link lasts.
     pub(crate) fn note_lease_reads(&mut self, peer: &NodeId, uses_lease_reads: bool) {
         if !uses_lease_reads && self.common.peers.links.contains_key(peer) {
             self.common.peers.without_lease_reads.insert(peer.clone());

@@ -29,7 +29,8 @@ impl Raft {
             && (!entry.payload.is_write() || self.common.has_room(entry.bytes.len()))
     }
 
-    /// Returns `true` if the log has a committed entry. Then all entries before that one are committed, too.
+    /// Commits the log up to an entry that is known to be committed, unless this node leads. Returns `true` if
+    /// the log holds that entry.
     pub(crate) fn commit_if_held(&mut self, entry: EntryId) -> bool {
         let is_held = entry.index <= self.common.commit || self.common.log.holds(entry);
         if is_held && !self.is_leader() {

@@ -119,6 +119,8 @@ fn check_log_id(common: &mut Common, log: ClusterId, term: Term) -> Result<(), C
     Ok(())
 }
 
+/// Appends the leader's entries if the log contains their predecessor, and otherwise replies with a conflict
+/// (Raft, 5.3).
 fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entries: Vec<Entry>) {
     let mut index = append.prev.index;
     let base = common.log.base();
@@ -205,6 +207,7 @@ fn is_well_formed(append: &Append, entries: &[Entry]) -> bool {
     ids_agree && begins_with_genesis && (append.prev.index > Index(0) || append.prev == EntryId::default())
 }
 
+/// Takes the commit index and the hash verdict of a heartbeat, and confirms its round.
 fn confirm_heartbeat(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) {
     common.raise_commit(heartbeat.commit);
     if let Some(fault) = heartbeat.verdict.and_then(|verdict| common.checkpoints.check(verdict)) {
@@ -216,12 +219,14 @@ fn confirm_heartbeat(common: &mut Common, from: &NodeId, heartbeat: &Heartbeat) 
     common.send_durable_message(from, confirmed);
 }
 
-/// What a node has done with the request of a candidate.
+/// The result of the first checks of a vote request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Screening {
+    /// The request was ignored or refused.
     Refused,
+    /// The request was for a pre-vote, which was granted.
     PreVoteGranted,
-    /// [`vote`] has to answer.
+    /// The node has to enter the term of the request, and [`vote`] has to answer.
     NeedsVote,
 }
 
@@ -279,6 +284,7 @@ fn is_eligible(common: &Common, request: &VoteRequest) -> bool {
     is_complete && common.may_vote_with(request.configuration)
 }
 
+/// Returns `true` if this node's vote in the requested term is still free for the candidate.
 fn may_pre_vote(common: &Common, from: &NodeId, incarnation: Incarnation, request: &VoteRequest) -> bool {
     request.term > common.term || common.may_vote_for(from, incarnation)
 }

@@ -24,12 +24,18 @@ pub(super) struct Lag {
 }
 
 impl Lag {
-    /// Ends and begins rounds at a heartbeat. `wanted` is what was committed at the heartbeat before.
-    pub(super) fn on_heartbeat(&mut self, now: Instant, matched: Index, wanted: Index, timeout: Duration) {
+    /// Ends and begins rounds at a heartbeat. `previous_commit` is what was committed at the heartbeat before.
+    pub(super) fn on_heartbeat(
+        &mut self,
+        now: Instant,
+        matched: Index,
+        previous_commit: Index,
+        timeout: Duration,
+    ) {
         let ended = self.round.take_if(|(goal, _)| matched >= *goal);
         self.is_short = ended.is_some_and(|(_, too_late)| now < too_late);
-        if matched < wanted {
-            self.round.get_or_insert((wanted, now + timeout));
+        if matched < previous_commit {
+            self.round.get_or_insert((previous_commit, now + timeout));
         }
         let was_steady = self.is_steady || self.is_short;
         self.is_steady = self.round.is_none_or(|(_, too_late)| was_steady && now < too_late);
@@ -63,12 +69,12 @@ impl Leader {
 mod tests {
     use super::*;
 
-    /// Returns whether a follower that lags by so many heartbeats ever counts. An election timeout has six.
+    /// Returns whether a follower that lags by `behind` heartbeats ever counts. An election timeout has six.
     fn counts(behind: u64) -> bool {
         let (mut lag, heartbeat) = (Lag::default(), Duration::from_millis(50));
         (0..100u32).any(|beat| {
-            let (now, wanted) = (Instant::ZERO + heartbeat * beat, 100 + u64::from(beat));
-            lag.on_heartbeat(now, Index(wanted - behind), Index(wanted), heartbeat * 6);
+            let (now, previous_commit) = (Instant::ZERO + heartbeat * beat, 100 + u64::from(beat));
+            lag.on_heartbeat(now, Index(previous_commit - behind), Index(previous_commit), heartbeat * 6);
             lag.is_short()
         })
     }
@@ -77,11 +83,12 @@ mod tests {
     fn a_follower_is_steady_from_catching_up_until_a_round_takes_too_long() {
         let (mut lag, heartbeat) = (Lag::default(), Duration::from_millis(50));
         let mut now = Instant::ZERO;
-        let steady = [(0, 5), (5, 5), (5, 6), (5, 7), (5, 8), (6, 9), (9, 9)].map(|(matched, wanted)| {
-            now = now + heartbeat;
-            lag.on_heartbeat(now, Index(matched), Index(wanted), heartbeat * 2);
-            lag.is_steady
-        });
+        let steady =
+            [(0, 5), (5, 5), (5, 6), (5, 7), (5, 8), (6, 9), (9, 9)].map(|(matched, previous_commit)| {
+                now = now + heartbeat;
+                lag.on_heartbeat(now, Index(matched), Index(previous_commit), heartbeat * 2);
+                lag.is_steady
+            });
         assert_eq!(steady, [false, true, true, true, false, false, true]);
     }
 

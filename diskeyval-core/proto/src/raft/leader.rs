@@ -1,7 +1,12 @@
-//! The leader: it appends entries, replicates them, advances the commit index, and confirms reads.
+//! The leader: it appends entries, sends heartbeats, handles the replies of followers, and advances the
+//! commit index.
 //!
-//! Other parts of the leader are in `check_quorum.rs`, `seats.rs` (admission of members), `change.rs`
-//! (change of voters) and `transfer.rs` (leadership transfer).
+//! A *link* is the connection to a peer. An *incarnation* is the id of a node's stored data, and a member's
+//! *seat* names the one incarnation that is admitted: only its replies count. Heartbeats carry the number of
+//! a *round*, which followers confirm (`read_index.rs`).
+//!
+//! Other parts of the leader are in `replication.rs` (appends), `read_index.rs` (reads), `check_quorum.rs`,
+//! `seats.rs` (admission of members), `change.rs` (change of voters) and `transfer.rs` (leadership transfer).
 
 use alloc::vec::Vec;
 
@@ -28,38 +33,52 @@ use crate::types::{
     Membership, NodeId, Payload, Seat, Timer,
 };
 
+/// The state of a leader. It lasts for one term at most.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Leader {
     /// Members that are or were linked in this term.
     pub(super) followers: SmallMap<NodeId, Follower>,
-    /// The last durable entry of the own log.
+    /// The last entry that is known to be durable in the leader's own log.
     pub(super) own_matched: Index,
-    /// The last entry for which that was already promised.
+    /// The last own entry that is durable or waits for the disk. `own_matched` follows it.
     own_pending: Index,
-    /// The first entry of this term. Before it is committed, no read is answered and no member is admitted.
+    /// The index of the first entry of this term. Until it is committed, no read is answered and no member is
+    /// admitted.
     pub(super) first_index: Index,
+    /// When the next heartbeat is due.
     pub(super) heartbeat_at: Instant,
     /// The commit index at the last heartbeat. A follower that holds this entry has caught up.
     pub(super) commit_at_heartbeat: Index,
+    /// When this node became leader.
     pub(super) elected_at: Instant,
     /// The last contact with admitted incarnations that another process with the same node id has replaced.
     pub(super) replaced_last_contact: SmallMap<NodeId, Instant>,
+    /// The cached result of CheckQuorum. `None` forces a new check.
     pub(super) known_quorum: Option<KnownQuorum>,
+    /// The reads that wait for a majority to confirm this leader.
     pub(super) rounds: Rounds,
+    /// The latest writes that depend on their predecessors (`chains.rs`).
     pub(super) chains: Chains,
+    /// The time in which reads need no round.
     pub(super) lease: Lease,
+    /// The postponed notifications of the commit index.
     pub(super) commit_messages: CommitMessages,
+    /// The delay of appends to followers that commits do not need.
     pub(super) pacing: Pacing,
+    /// The comparison of the members' state hashes.
     comparison: Comparison,
+    /// The leadership transfer in progress.
     pub(super) transfer: Option<Transfer>,
     /// The membership change in progress.
     pub(super) change: Option<PendingChange>,
     /// The entry of a membership in which no seat needs a change. It is reset when a link comes up, since
     /// only then can a seat need one.
     pub(super) seats_in_order: Option<EntryId>,
-    /// The time since which nothing has happened that delays a transfer to a preferred leader.
+    /// The start of the wait before a transfer to a preferred leader. A failed transfer, or a new link to a
+    /// preferred member, restarts it.
     pub(super) stable_since: Instant,
-    /// The last time that a follower stored something new, or had nothing left to store.
+    /// The last time that a follower stored something new, or that nothing was left to commit. A leader
+    /// without progress steps down (`room.rs`).
     pub(super) last_progress_at: Instant,
     /// Followers that lost entries they had acknowledged. Their processes no longer count in this term.
     pub(super) lost_entries: SmallMap<NodeId, Progress>,
@@ -69,6 +88,7 @@ pub(super) struct Leader {
 /// admission.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Follower {
+    /// Whether the link is up. The progress outlasts the link.
     pub(super) linked: bool,
     pub(super) progress: Progress,
 }
@@ -109,7 +129,7 @@ impl Leader {
             leader.link_up(common, &peer, incarnation);
         }
         for follower in leader.followers.values_mut() {
-            // They have just voted, or will soon report another leader.
+            // The election counts as contact: a follower has just voted, or will soon report another leader.
             follower.progress.last_contact = Some(common.now);
         }
         leader.heartbeat(common);
@@ -130,13 +150,11 @@ impl Leader {
         self.append(common, payload);
     }
 
-    /// Stops leading. Requests that are not done end here.
+    /// Stops leading, and fails the open reads and the membership change.
     pub(super) fn step_down(&mut self, common: &mut Common) {
         common.answers.reads.extend(self.rounds.give_up());
         self.fail_change(common);
     }
-
-    // Links.
 
     /// Starts replication to a peer. It probably holds the whole log up to the first entry of this term, so
     /// replication starts there.
@@ -165,6 +183,7 @@ impl Leader {
         }
         let mut progress = Progress::new(incarnation, matched, self.first_index);
         progress.last_contact = last_contact;
+        // An observer gets committed entries from any member, so it may already hold most of this term.
         let may_have_observed = common.settings.has_observers;
         mutate!(may_have_observed, ObserverGetsLogAgain => false);
         if may_have_observed {
@@ -174,12 +193,13 @@ impl Leader {
         self.restart_stability_if_preferred(common, peer);
     }
 
-    /// Removes a follower. Its last contact may have been that of the quorum.
+    /// Removes a follower. The cached quorum may have relied on it, and is dropped.
     pub(super) fn remove_follower(&mut self, peer: &NodeId) -> Option<Follower> {
         self.known_quorum = None;
         self.followers.remove(peer)
     }
 
+    /// Stops replication to a peer, and drops its open requests.
     pub(super) fn link_down(&mut self, common: &mut Common, peer: &NodeId) {
         if let Some(follower) = self.followers.get_mut(peer) {
             follower.linked = false;
@@ -225,6 +245,7 @@ impl Leader {
         common.now.since(last_contact) >= common.settings.election_timeout
     }
 
+    /// Returns when the next timer of the leader is due.
     pub(super) fn deadline(&self, common: &Common) -> Deadline {
         Deadline { at: self.heartbeat_at, why: Timer::Heartbeat }
             .or(self.quorum_until(common).or(Some(common.now)), Timer::CheckQuorum)
@@ -234,6 +255,7 @@ impl Leader {
             .or(self.pacing.due_at, Timer::Commit)
     }
 
+    /// Runs the timers that are due.
     pub(super) fn tick(&mut self, common: &mut Common) {
         self.tick_transfer(common);
         if common.now >= self.heartbeat_at {
@@ -243,7 +265,7 @@ impl Leader {
         }
     }
 
-    /// Returns a value for each follower, with the incarnation that is or was linked.
+    /// Returns id, incarnation and a value of each follower, linked or not, as [`reached`] takes them.
     pub(super) fn map_followers<'l, T>(
         &'l self,
         value_of: impl Fn(&Progress) -> T + Clone + 'l,
@@ -254,6 +276,7 @@ impl Leader {
         })
     }
 
+    /// Returns the followers that are admitted as voters in a configuration.
     pub(super) fn voters<'l>(
         &'l self,
         configuration: Configuration<'l>,
@@ -264,6 +287,7 @@ impl Leader {
             .filter(move |(id, progress)| configuration.counts(id, progress.incarnation))
     }
 
+    /// Does the work of one heartbeat interval: measures lag, retries appends, and sends the heartbeats.
     fn heartbeat(&mut self, common: &mut Common) {
         self.heartbeat_at = common.now + common.settings.heartbeat;
         let previous_commit = self.commit_at_heartbeat;
@@ -311,6 +335,7 @@ impl Leader {
         }
     }
 
+    /// Sends a heartbeat to each linked follower, which asks it to confirm `round`.
     pub(super) fn send_heartbeats(&mut self, common: &mut Common, round: u64) {
         self.lease.on_round_sent(round, common.now);
         let configuration = common.configuration().entry();
@@ -321,6 +346,7 @@ impl Leader {
             }
             let progress = &mut follower.progress;
             progress.sent_round = progress.sent_round.max(round);
+            // Beyond `matched`, the follower may have entries of another leader, which it must not commit.
             let commit = common.commit.min(progress.matched);
             mutate!(commit, HeartbeatCommitUnclamped => common.commit);
             progress.sent_commit = progress.sent_commit.max(commit);
@@ -337,8 +363,8 @@ impl Leader {
         }
     }
 
-    /// Returns `true` if an entry of this term is committed. Then everything that was committed in earlier
-    /// terms is applied here.
+    /// Returns `true` if an entry of this term is committed. Then the commit index covers everything that was
+    /// committed in earlier terms (Raft, section 8).
     pub(super) fn is_established(&self, common: &Common) -> bool {
         common.commit >= self.first_index
     }
@@ -348,26 +374,29 @@ impl Leader {
         index >= self.first_index
     }
 
-    /// Returns `true` if the leader accepts proposals.
+    /// Returns `true` if the leader may append, and no leadership transfer is in progress.
     pub(super) fn accepts_proposals(&self, common: &Common) -> bool {
         self.transfer.is_none() && self.may_append(common)
     }
 
+    /// Returns `true` if the cluster is bootstrapped, and this leader is still a voter.
     pub(super) fn may_append(&self, common: &Common) -> bool {
         // No entry may follow a genesis that is not committed.
         common.log.is_bootstrapped() && common.is_voter()
     }
 
+    /// Appends an entry of this term, and returns its index. Replication starts at the end of the turn.
     pub(super) fn append(&mut self, common: &mut Common, payload: Payload) -> Index {
         let entry = Entry::new(common.term, payload);
         let changes_members = matches!(entry.payload, Payload::Genesis(_) | Payload::Members(_));
+        // All followers learn at once that such an entry is committed (`commit_message.rs`).
         let is_awaited = !matches!(entry.payload, Payload::Write(_) | Payload::Tick(_));
         let index = common.push(entry);
         if is_awaited {
             self.commit_messages.awaited = index;
         }
         if changes_members {
-            // A node that is added again begins with nothing that the leader relies on.
+            // If a removed node is added again, the leader relies on none of its earlier acknowledgements.
             self.lost_entries.retain(|id, _| common.configuration().has_name(id));
             let links: Vec<_> =
                 common.peers.links.iter().map(|(id, incarnation)| (id.clone(), *incarnation)).collect();
@@ -380,8 +409,8 @@ impl Leader {
         index
     }
 
-    /// The leader counts its own entries towards the majority only once they are durable, as for any
-    /// member.
+    /// Waits for the disk to store the entries of this turn. Like any member, the leader counts towards the
+    /// majority only with durable entries.
     pub(super) fn await_own_entries(&mut self, common: &mut Common) {
         let last = common.log.last().index;
         if last > self.own_pending {
@@ -390,6 +419,7 @@ impl Leader {
         }
     }
 
+    /// Counts the leader's own entries up to `last` towards the majority.
     pub(super) fn on_own_entries_durable(&mut self, last: Index) {
         self.own_matched = self.own_matched.max(last);
     }
@@ -424,6 +454,7 @@ impl Leader {
                     self.last_progress_at = common.now;
                 }
             }
+            // The follower lacks an entry that it has acknowledged.
             DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let matched = progress.matched;
                 self.remove_follower(from);
@@ -442,6 +473,7 @@ impl Leader {
                     common.metrics.append_entries_retries += 1;
                 }
             }
+            // The follower is receiving a long message (`narrow_links.rs`).
             DurableMessage::Confirmed { round: RECEIVING, .. } if !common.peers.full.contains(from) => {
                 self.last_progress_at = common.now;
                 progress.reports = progress.reports.wrapping_add(1);
@@ -471,6 +503,7 @@ impl Leader {
         Ok(())
     }
 
+    /// Records the state hash that a voter reports. If the verdict is against this node, it halts.
     fn record_state_hash(
         &mut self,
         common: &mut Common,
@@ -494,6 +527,7 @@ impl Leader {
         }
     }
 
+    /// Returns `true` if there is no membership change, leadership transfer, read or snapshot transfer.
     pub(super) fn is_at_rest(&self) -> bool {
         self.change.is_none()
             && self.transfer.is_none()
@@ -501,9 +535,11 @@ impl Leader {
             && self.lagging().next().is_none()
     }
 
+    /// Does what the inputs of this turn have made possible: commits, changes members, answers reads,
+    /// replicates, and completes a leadership transfer.
     pub(super) fn settle(&mut self, common: &mut Common) {
         self.commit(common);
-        // The next leader would have to catch up with the new entries, too.
+        // During a leadership transfer, the successor would have to catch up with the new entries, too.
         if self.transfer.is_none() {
             self.bootstrap_or_change_members(common);
         }
@@ -558,7 +594,7 @@ impl Leader {
         })
     }
 
-    /// Sets the snapshot that is being sent to a follower. Zero means that the former one is of no use.
+    /// Sets the snapshot that is being sent to a follower. Zero means that the previous one is of no use.
     pub(super) fn snapshot_begins(&mut self, peer: &NodeId, entry: EntryId) {
         if let Some(Replication::Snapshot { last }) =
             self.followers.get_mut(peer).map(|follower| &mut follower.progress.replication)

@@ -42,7 +42,7 @@ impl Lease {
         self.length.is_some()
     }
 
-    /// Notes that a round is sent. If it is sent again, the first time counts.
+    /// Records that a round is sent. If it is sent again, the first time counts.
     pub(super) fn on_round_sent(&mut self, round: u64, now: Instant) {
         let Some(length) = self.length else { return };
         if round > self.last_round {
@@ -58,7 +58,7 @@ impl Lease {
         !self.unconfirmed.is_empty()
     }
 
-    /// Notes that a majority has confirmed all rounds up to this one.
+    /// Extends the lease, because a majority has confirmed all rounds up to this one.
     pub(super) fn on_round_confirmed(&mut self, round: u64, now: Instant) {
         while let Some((_, at)) = self.unconfirmed.pop_front_if(|(sent, _)| *sent <= round) {
             mutate!(at, LeaseFromAnswers => now);

@@ -1,4 +1,5 @@
-//! The gate for entries that older programs do not understand.
+//! The gate for entries that older programs do not understand. The *level* of an entry is the feature version
+//! that it needs.
 //!
 //! 1. A leader appends the first entry of a higher level only if every member that stores a log understands it, and a majority
 //!    of the voters is linked. A member that is down is judged by its last link, or else by the program that has drawn its
@@ -54,6 +55,7 @@ impl Common {
         self.speaks(peer, self.log.level())
     }
 
+    /// Returns `true` if the protocol version of a peer supports a level.
     fn speaks(&self, peer: &NodeId, level: Level) -> bool {
         level == Level::One
             || self.peers.versions.get(peer).is_some_and(|version| *version >= level.protocol())
@@ -112,7 +114,7 @@ impl Leader {
 }
 
 impl Raft {
-    /// Notes the protocol version of a peer. Its link is about to come up.
+    /// Records the protocol version of a peer. Its link is about to come up.
     pub(crate) fn note_version(&mut self, peer: &NodeId, version: u16) {
         self.common.peers.versions.insert(peer.clone(), version);
         self.common.assume_watching(peer, version);

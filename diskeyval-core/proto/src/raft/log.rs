@@ -17,7 +17,8 @@ use crate::raft::segments::Segments;
 use crate::types::entry::OVERHEAD;
 use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, state_bytes, touch};
 
-/// The most room that is kept for decoded entries while there are none. After a restart, the whole log is decoded.
+/// The capacity, in entries, that `decoded` keeps while it is empty. After a restart, the whole log is
+/// decoded.
 const MAX_IDLE_CAPACITY: usize = 8192;
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -26,20 +27,26 @@ pub(crate) struct Log {
     base: EntryId,
     /// The last entry; zero if there is none.
     last: EntryId,
+    /// The encoded entries after `base`.
     entries: Segments<Stored>,
+    /// The payloads of the entries after `taken`.
     decoded: VecDeque<Payload>,
+    /// The last entry that the engine has taken to apply it (`lastApplied` in the paper).
     taken: Index,
-    /// The size of all entries in memory, and of those among them that were taken to be applied.
+    /// The size of all entries in memory.
     bytes: usize,
+    /// The part of `bytes` that belongs to taken entries.
     taken_bytes: usize,
-    /// The most by which the entries that were not taken yet can grow the state.
+    /// An upper bound of the bytes by which the entries after `taken` can grow the state.
     untaken_growth: usize,
     /// The size of all entries that were ever taken to be applied, including compacted ones.
     total_taken_bytes: u64,
-    /// The size of all entries that were ever appended. An operation counts as much more as a key of the state.
+    /// The size of all entries that were ever appended, plus the overhead of one key of the state for each
+    /// operation.
     total_weight: u64,
+    /// The first entry of the cluster. It outlasts compaction.
     genesis: Option<Genesis>,
-    /// All entries up to this index are copies of the genesis.
+    /// The last index up to which all entries repeat the genesis; zero after a snapshot is installed.
     last_genesis: Index,
     /// Each level above the first that the log has reached, ascending, with its first entry. That is a later one if the first is
     /// compacted.
@@ -59,7 +66,7 @@ impl Stored {
 }
 
 impl Log {
-    /// The last entry; zero if there is none.
+    /// Returns the last entry; zero if there is none.
     pub(crate) fn last(&self) -> EntryId {
         debug_assert_eq!(self.last, self.find_last(), "the log has changed at its end unnoticed");
         self.last
@@ -99,6 +106,7 @@ impl Log {
         self.entries.get(self.position(index)?).map(|entry| entry.term)
     }
 
+    /// Returns `true` if the log has an entry with this index and term.
     pub(crate) fn holds(&self, entry: EntryId) -> bool {
         self.term(entry.index) == Some(entry.term)
     }
@@ -279,7 +287,7 @@ impl Log {
         self.bytes - self.taken_bytes
     }
 
-    /// Returns the most by which the entries that were not taken yet can grow the state.
+    /// Returns an upper bound of the bytes by which the entries that were not taken yet can grow the state.
     pub(crate) fn untaken_growth(&self) -> usize {
         self.untaken_growth
     }

@@ -3,6 +3,10 @@
 //!
 //! The data that all roles share are in `common.rs`. Each role is a struct in its own file. A role never
 //! changes itself: it returns a [`Transition`], and only [`Raft::transition`] performs it.
+//!
+//! The engine drives a node in *turns*: [`Raft::wake`] sets the time, [`Raft::receive`], [`Raft::propose`] and
+//! [`Raft::tick`] handle the inputs, [`Raft::settle`] commits and replicates, and [`Raft::next_outgoing`] and
+//! [`Raft::take_committed`] return the output.
 
 mod accepted_senders;
 mod candidate;
@@ -97,6 +101,7 @@ enum Transition {
     PreCampaign,
     /// Start an election. `true`: the leader requested it with `TimeoutNow`.
     Campaign(bool),
+    /// Become leader, after a majority has voted for this node.
     Lead,
 }
 
@@ -226,11 +231,11 @@ impl Raft {
         };
     }
 
-    /// A link to a member is up.
+    /// Handles a new link to a member.
     pub(crate) fn link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.common.set_peer_incarnation(peer, incarnation);
         self.common.peers.without_lease_reads.remove(peer);
-        // The first report of a copy comes seconds after the link to its receiver.
+        // The first report of a snapshot transfer comes seconds after the link to its receiver.
         if self.configuration().has_learners() && !self.configuration().counts(peer, incarnation) {
             self.expect_copy();
         }
@@ -241,7 +246,7 @@ impl Raft {
         }
     }
 
-    /// The link to a member is down. Its open requests are dropped.
+    /// Handles the end of the link to a member, and drops its open requests.
     pub(crate) fn link_down(&mut self, peer: &NodeId) {
         self.common.peers.links.remove(peer);
         self.common.peers.damaged.remove(peer);
@@ -297,6 +302,7 @@ impl Raft {
         Ok(())
     }
 
+    /// Handles a reply to this node as candidate or leader.
     fn receive_durable_message(
         &mut self,
         from: &NodeId,
@@ -345,7 +351,8 @@ impl Raft {
         }
     }
 
-    /// Returns `true` if this node leads and has applied everything that was committed in earlier terms.
+    /// Returns `true` if this node leads and has committed an entry of its term, and with it all earlier
+    /// entries.
     pub(crate) fn is_established(&self) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.is_established(&self.common))
     }
@@ -465,13 +472,15 @@ impl Raft {
         }
     }
 
+    /// Performs a change of role, and each further change that it causes.
     fn follow_up(&mut self, mut next: Option<Transition>) {
         while let Some(transition) = next {
             next = self.transition(transition);
         }
     }
 
-    /// Performs a change of role. No other function changes `role`.
+    /// Performs a change of role, and returns the next one if that is due at once. No other function changes
+    /// `role`.
     fn transition(&mut self, to: Transition) -> Option<Transition> {
         let common = &mut self.common;
         if let Role::Leader(leader) = &mut self.role {
@@ -560,7 +569,8 @@ impl Raft {
         }
     }
 
-    /// An entry was applied. `checkpoint` has the hash of the state if it is to be compared at this index.
+    /// Records that an entry was applied. `checkpoint` has the hash of the state if it is to be compared at
+    /// this index.
     pub(crate) fn note_applied(&mut self, checkpoint: Option<Checkpoint>) {
         self.common.metrics.commits_applied += 1;
         if let Some(checkpoint) = checkpoint {
@@ -568,7 +578,8 @@ impl Raft {
         }
     }
 
-    /// This node continues as the only member, so it need not wait for a former leader's lease.
+    /// Continues as the only member after a single-node recovery, without waiting for the lease of a previous
+    /// leader.
     pub(crate) fn continue_alone(&mut self) {
         self.common.election.leader_contact = None;
         self.transition(Transition::Follow(self.common.term, None));

@@ -16,7 +16,7 @@ use crate::types::{Instant, NodeId};
 pub(super) const RECEIVING: u64 = u64::MAX;
 
 impl Raft {
-    /// Notes bytes of a peer that may delay its heartbeats or answers.
+    /// Counts bytes from a peer as contact, since they may delay its heartbeats or answers.
     pub(crate) fn note_traffic(&mut self, from: &NodeId) {
         let common = &mut self.common;
         let is_due = |contact: Option<Instant>| {

@@ -17,20 +17,22 @@ use crate::raft::progress::{Progress, Replication};
 use crate::raft::{Raft, Role};
 use crate::types::{Index, Instant};
 
-/// For how long entries are held at most.
+/// The longest time for which entries are held.
 const PAUSE: Duration = Duration::from_millis(2);
 
-/// How many entries are held at most. A follower that gets more at once is busy for so long that it delays other threads.
+/// The largest number of held entries. A follower that gets more at once is busy long enough to delay other
+/// threads.
 const MAX_HELD_ENTRIES: u64 = 192;
 
-/// Pacing begins after so many commits, each within the pause after the one before.
+/// The number of commits, each within the pause after the one before, with which pacing begins.
 const BUSY_COMMITS: u8 = 8;
 
 /// How closely commits have followed each other.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Pacing {
+    /// The number of commits in a row that each came within the pause after the one before.
     commits: u8,
-    /// The end of the pause after the last one.
+    /// The end of the pause after the last commit.
     until: Instant,
     /// When the first held entries have to be sent.
     pub(super) due_at: Option<Instant>,
@@ -57,7 +59,8 @@ impl Progress {
 }
 
 impl Leader {
-    /// Notes that the commit index has advanced, and which followers that did not need.
+    /// Records that the commit index has advanced, and marks the followers that this commit did not need as
+    /// spare.
     pub(super) fn choose_spares(&mut self, common: &Common) {
         let Pacing { commits, until, .. } = &mut self.pacing;
         *commits = if common.now < *until { commits.saturating_add(1) } else { 1 };

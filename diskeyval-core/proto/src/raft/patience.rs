@@ -1,16 +1,21 @@
-//! How long a node waits before it gives up on its leader, its quorum or its disk.
+//! Patience is the adaptive election timeout: how long a node waits before it gives up on its leader, its
+//! quorum or its disk.
 //!
-//! A node that is short of processor time or disk bandwidth cannot tell its own delays from the silence of others. Equal machines have
-//! equal delays, so another leader would be no better.
+//! It starts at the configured election timeout, and grows when the node observes delays. A node that is
+//! short of processor time or disk bandwidth cannot tell its own delays from the silence of others. Equal
+//! machines have equal delays, so another leader would be no better.
 //!
-//! 1. A node measures how late its turns come, and how long its records wait for the disk. Its patience is three times the longest delay, from the
-//!    election timeout up to a limit, and is halved every 30 s. A delay above the limit is an outage, and teaches nothing.
-//! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: it needs a voter that keeps
-//!    standing still. The time for which it had waited counts as a delay.
-//! 3. A copy fills the uplink of any leader, whose heartbeats then arrive in bursts. So beside a copy, the silence between a leader and a
-//!    voter counts as a delay, once it has ended.
-//! 4. Patience delays what a node starts, and never what it grants. Votes, promises and leases keep the election timeout, so no rule of
-//!    safety depends on patience, and healthy followers replace a sick leader as soon as ever.
+//! 1. A node measures how late its turns (the steps of the engine) come, and how long its records wait for
+//!    the disk. Its patience is three times the longest delay, from the election timeout up to a limit, and
+//!    is halved every 30 s. A delay above the limit is an outage, and is ignored.
+//! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: it
+//!    needs a voter that keeps stalling. The time for which it had waited counts as a delay.
+//! 3. A snapshot transfer fills the uplink of any leader, whose heartbeats then arrive in bursts. So during a
+//!    snapshot transfer, the silence between a leader and a voter counts as a delay, once it has ended. The
+//!    same holds while a new learner receives the log.
+//! 4. Patience delays what a node starts, and never what it grants. Votes, promises and leases keep the
+//!    configured election timeout, so no rule of safety depends on patience, and healthy followers replace a
+//!    slow leader as soon as ever.
 //!
 //! This needs a driver that keeps every deadline. An engine that is driven by hand measures nothing.
 
@@ -23,51 +28,65 @@ use super::{Raft, Role};
 use crate::mutants::mutate;
 use crate::types::{Instant, Settings, Term, millis};
 
+/// The patience is this multiple of the longest delay.
 const DELAY_FACTOR: u32 = 3;
+/// The limit of the patience, in election timeouts. The RPC timeout limits it, too.
 const MAX_TIMEOUTS: u32 = 8;
+/// The time without a new longest delay after which the patience is halved.
 const HALF_LIFE: Duration = Duration::from_secs(30);
 
-/// A sign of a copy counts for so many election timeouts.
+/// Election timeouts until a snapshot transfer without reports counts as ended.
 const SNAPSHOT_TRANSFER_TIMEOUTS: u32 = 30;
 
-/// The status reports so many late turns or elections in a row, until there was none for this time.
+/// The number of late turns or lost terms in a row from which the status reports them.
 const MIN_STREAK: u32 = 3;
+/// The time without a late turn or lost term that ends a streak.
 const STREAK_ENDS_AFTER: Duration = Duration::from_secs(10);
 
+/// The adaptive election timeout, and the measurements that it is derived from.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Patience {
+    /// The patience: the election timeout in effect. [`Raft::set_patience`] changes it.
     pub(super) timeout: Duration,
-    /// The limit. `None`: the node measures nothing.
+    /// The limit of `timeout`. `None` if the node measures no delays.
     max_timeout: Option<Duration>,
-    /// Set while the time is above the election timeout.
+    /// When `timeout` is halved next. `None` while it equals the configured election timeout.
     halves_at: Option<Instant>,
-    /// When this node last stepped down for the silence of its quorum.
+    /// When this node last stepped down because its quorum was silent. Set by [`Raft::wake`], and cleared
+    /// when the node wins an election.
     pub(super) lost_quorum_at: Option<Instant>,
-    /// Until when the leader may be sending a copy.
+    /// Until when the leader may be sending a snapshot. Each report of a transfer extends it.
     snapshot_transfer_until: Instant,
     /// The last contact with a leader, unless this node has led since.
     leader_contact: Option<Instant>,
-    /// The longest silence beside that copy that has ended since the last turn.
+    /// The longest silence during a snapshot transfer that has ended in this turn. The next turn counts it as
+    /// a delay.
     longest_silence: Duration,
-    /// The turns that came half an election timeout late, with the delay of the last one.
+    /// The turns that came at least half an election timeout late, with the delay of the last one.
     late_turns: Streak<Duration>,
-    /// The terms whose leader was given up although it ran, with the last of them.
+    /// The terms whose leader was given up although it was running, with the last such term.
     lost_terms: Streak<Term>,
 }
 
+/// Events that have followed each other within [`STREAK_ENDS_AFTER`].
 #[derive(Clone, Debug, Default, Hash)]
 struct Streak<T> {
+    /// The number of events.
     count: u32,
+    /// The time of the last event.
     last_at: Instant,
+    /// The value of the last event.
     last: T,
 }
 
 impl<T> Streak<T> {
+    /// Adds an event, or begins a new streak with it.
     fn record(&mut self, last: T, now: Instant) {
         let previous_count = if now.since(self.last_at) < STREAK_ENDS_AFTER { self.count } else { 0 };
         *self = Streak { count: previous_count.saturating_add(1), last_at: now, last };
     }
 
+    /// Returns `true` if the streak has not ended, and is long enough to be reported.
     fn is_long(&self, now: Instant) -> bool {
         self.count >= MIN_STREAK && now.since(self.last_at) < STREAK_ENDS_AFTER
     }
@@ -103,7 +122,8 @@ impl Common {
             if is_alone { self.now.max(promised_until) } else { self.now + self.election_wait() };
     }
 
-    /// Returns the patience and a random part. Without delays, that is between one and two election timeouts.
+    /// Draws the time until the next election: the patience plus random jitter. Without delays, that is
+    /// between one and two election timeouts. A node that should not lead waits longer (`room.rs`).
     fn election_wait(&mut self) -> Duration {
         let timeout = self.settings.election_timeout;
         let patience = self.patience.timeout;
@@ -117,24 +137,25 @@ impl Common {
         wait + timeout * self.election_delay()
     }
 
-    /// Returns `true` if there was no contact yet, or none within the adaptive timeout.
+    /// Returns `true` if there was no contact yet, or none for as long as the patience.
     pub(super) fn has_timed_out(&self, last_contact: Option<Instant>) -> bool {
         last_contact.is_none_or(|at| self.now.since(at) >= self.patience.timeout)
     }
 
-    /// Returns when the disk will have finished nothing for too long.
+    /// Returns when a busy disk counts as stalled, unless it finishes an operation before.
     pub(super) fn disk_stalls_at(&self) -> Option<Instant> {
         self.busy_since().map(|since| since + self.patience.timeout)
     }
 
-    /// Returns `true` if that time has come. The node can promise nothing then.
+    /// Returns `true` if the disk has finished nothing for as long as the patience. The node can make no vote
+    /// or entry durable then.
     pub(super) fn is_disk_stalled(&self) -> bool {
         let is_stalled = self.disk_stalls_at().is_some_and(|at| self.now >= at);
         mutate!(is_stalled, StallUnnoticed => false);
         is_stalled
     }
 
-    /// Returns `true` if the leader may be sending a copy.
+    /// Returns `true` if the leader may be sending a snapshot to any member.
     #[inline]
     pub(super) fn expects_snapshot_transfer(&self) -> bool {
         let is_expected = self.now < self.patience.snapshot_transfer_until;
@@ -142,14 +163,15 @@ impl Common {
         is_expected
     }
 
-    /// Notes a contact with a leader.
+    /// Records a contact with a leader, and the silence that it ends.
     #[inline]
     pub(super) fn end_leader_silence(&mut self) {
         let leader_contact = self.patience.leader_contact.replace(self.now);
         self.record_silence(leader_contact);
     }
 
-    /// Notes the end of a silence of the leader, or of a voter that this node leads.
+    /// Records a silence that ends now: of the leader, or of a voter that this node leads. It counts only
+    /// during a snapshot transfer (rule 3).
     #[inline]
     pub(super) fn record_silence(&mut self, since: Option<Instant>) {
         if let Some(since) = since
@@ -161,7 +183,7 @@ impl Common {
         }
     }
 
-    /// Notes that the leader of the present term is given up for its silence.
+    /// Records for the status that the leader of the current term is given up. Each term counts once.
     pub(super) fn record_lost_term(&mut self) {
         if self.patience.lost_terms.last != self.term && self.is_bootstrapped() {
             self.patience.lost_terms.record(self.term, self.now);
@@ -175,7 +197,8 @@ impl Raft {
         self.common.patience.timeout
     }
 
-    /// Returns when a follower or candidate needs a turn to notice its own delays. Usually a heartbeat comes before.
+    /// Returns when a follower or candidate needs a turn to notice its own delays. Usually a heartbeat
+    /// arrives earlier.
     #[inline]
     pub(super) fn next_measurement_at(&self) -> Option<Instant> {
         let Common { patience, leader, now, settings, .. } = &self.common;
@@ -183,7 +206,8 @@ impl Raft {
         measures.then(|| *now + settings.two_heartbeats)
     }
 
-    /// Sets the time of a new turn, and learns from how late that is.
+    /// Sets the time of a new turn, and adapts the patience: to the lateness of this turn, to the silences
+    /// that ended in the previous turn, and to the half-life.
     #[inline]
     pub(super) fn advance_clock(&mut self, now: Instant) {
         let due = match &self.role {
@@ -205,6 +229,7 @@ impl Raft {
         }
     }
 
+    /// Counts the lateness of a turn as a delay, and for the status if it is noticeable.
     #[cold]
     fn record_late_turn(&mut self, delay: Duration) {
         let Common { patience, settings, now, .. } = &mut self.common;
@@ -215,13 +240,14 @@ impl Raft {
         self.note_delay(delay);
     }
 
-    /// Notes that a copy advances, or is about to begin.
+    /// Records that a snapshot transfer advances, or is about to begin.
     pub(crate) fn expect_copy(&mut self) {
         let Common { patience, now, settings, .. } = &mut self.common;
         patience.snapshot_transfer_until = *now + settings.election_timeout * SNAPSHOT_TRANSFER_TIMEOUTS;
     }
 
-    /// Waits no longer than a node without delays. A leader that has to yield would otherwise be the first to stand again.
+    /// Shortens the election timer to that of a node without delays. Otherwise a slow leader that has to
+    /// yield would be the first to campaign again.
     pub(crate) fn hurry_election(&mut self) {
         let common = &mut self.common;
         let timeout = common.settings.election_timeout;
@@ -233,7 +259,8 @@ impl Raft {
         }
     }
 
-    /// Learns from an election that this node has won.
+    /// Ends the silence of the previous leader, and raises the patience if this node had stepped down too
+    /// early (rule 2).
     pub(super) fn on_election_won(&mut self) {
         let leader_contact = self.common.patience.leader_contact.take();
         self.common.record_silence(leader_contact);
@@ -247,7 +274,8 @@ impl Raft {
         }
     }
 
-    /// Learns from a late turn, from a silence, or from the time that records have waited for the disk.
+    /// Raises the patience for a delay: a late turn, a silence, or the time that records have waited for the
+    /// disk.
     pub(crate) fn note_delay(&mut self, delay: Duration) {
         let Some(max_timeout) = self.common.patience.max_timeout else { return };
         if delay > max_timeout {
@@ -262,6 +290,7 @@ impl Raft {
         }
     }
 
+    /// Sets the patience, but not below the election timeout, and adjusts the timers that depend on it.
     #[cold]
     fn set_patience(&mut self, timeout: Duration) {
         let common = &mut self.common;
@@ -271,7 +300,9 @@ impl Raft {
         let is_raised = timeout > common.settings.election_timeout;
         common.patience.halves_at = if is_raised { Some(common.now + HALF_LIFE) } else { None };
         match &mut self.role {
+            // The cached end of the quorum was computed with the previous patience.
             Role::Leader(leader) => leader.known_quorum = None,
+            // The only voter waits for no leader.
             Role::Follower | Role::Candidate(_) if common.is_alone() => {}
             Role::Follower | Role::Candidate(_) => {
                 common.election.election_at = common.election.election_at + increase;
@@ -292,7 +323,7 @@ impl Raft {
         })
     }
 
-    /// Describes a storm of elections, while there is one.
+    /// Describes a series of leaders that were lost to timeouts, while it lasts.
     pub(crate) fn storm(&self) -> Option<String> {
         let lost = &self.common.patience.lost_terms;
         lost.is_long(self.common.now).then(|| {

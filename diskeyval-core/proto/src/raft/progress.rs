@@ -9,10 +9,12 @@ use crate::types::{EntryId, Incarnation, Index, Instant};
 /// The replication state of a follower.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Progress {
+    /// The incarnation of the follower that this state belongs to.
     pub(crate) incarnation: Incarnation,
     /// The follower's log equals ours up to this index. It never decreases within a term.
     pub(crate) matched: Index,
     pub(crate) replication: Replication,
+    /// Whether the follower keeps up with the log.
     pub(super) lag: Lag,
     /// The highest commit index that was sent.
     pub(crate) sent_commit: Index,
@@ -20,7 +22,7 @@ pub(crate) struct Progress {
     pub(crate) awaited: Index,
     /// The last commit did not need this follower (`pacing.rs`).
     pub(super) is_spare: bool,
-    /// Entries wait until then. After that, none does before all were sent.
+    /// Until when pacing holds entries back. After that time, nothing is held before all entries were sent.
     pub(super) held_until: Option<Instant>,
     /// The last answer in our term.
     pub(crate) last_contact: Option<Instant>,
@@ -52,7 +54,7 @@ pub(crate) enum Replication {
     Snapshot { last: EntryId },
 }
 
-/// An append that is not acknowledged yet.
+/// An append that is not acknowledged yet: when it was sent, its last entry, and its size.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(crate) struct InFlight {
     pub(crate) sent: Sent,
@@ -134,7 +136,7 @@ impl Progress {
         let has_advanced = matched > self.matched;
         self.matched = self.matched.max(matched);
         match &mut self.replication {
-            // The follower may have received the entries from a former leader as well.
+            // The follower may have received the entries from a previous leader as well.
             Replication::Snapshot { .. } if self.matched >= base => {
                 self.replication =
                     Replication::Stream { next: self.matched.next(), in_flight: VecDeque::new(), bytes: 0 };
@@ -169,8 +171,9 @@ impl Progress {
         has_advanced
     }
 
-    /// Returns the round before an append that was sent before `sent_by` and is not answered. On a slow link
-    /// the append may still be in transit; the next round shows that.
+    /// Returns the round that preceded the oldest unanswered append, if that append was sent by `sent_by`. On
+    /// a slow link the append may still be in transit; the confirmation of a later round shows that it has
+    /// arrived.
     pub(crate) fn overdue(&self, sent_by: Instant) -> Option<u64> {
         let first = match &self.replication {
             Replication::Probe { asked, .. } => asked.map(|asked| asked.sent),

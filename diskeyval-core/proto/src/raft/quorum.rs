@@ -1,4 +1,5 @@
-//! Computes what a majority has reached.
+//! Computes what a majority has reached. A *half* is a set of voters that needs a majority of its own: there
+//! are two during joint consensus, and otherwise one.
 
 use crate::types::{Half, Incarnation, MAX_MEMBERS, NodeId};
 

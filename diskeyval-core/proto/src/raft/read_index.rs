@@ -19,8 +19,8 @@ use crate::raft::leader::Leader;
 use crate::raft::quorum::{nearly_reached, reached};
 use crate::types::{Index, Instant, NodeId};
 
-/// Reads wait at most so long for the answer to an earlier round or request, so that many share the next one. Where nodes are far
-/// apart, several are open at once, and no read takes two round trips.
+/// The longest time that reads wait for the answer to an earlier round or request, so that many share the
+/// next one. Where nodes are far apart, several rounds are open at once, and no read takes two round trips.
 pub(crate) const READ_GATHERING: Duration = Duration::from_millis(4);
 
 /// The origin of a request to the leader.
@@ -47,16 +47,20 @@ impl Requester {
     }
 }
 
+/// The reads that wait for the confirmation of a leader.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Rounds {
+    /// The reads for which no round has started yet.
     waiting: Vec<Requester>,
-    /// The oldest first.
+    /// The rounds that no majority has confirmed yet, the oldest first.
     open: VecDeque<Round>,
 }
 
+/// One heartbeat to all followers, with the reads that its confirmation answers.
 #[derive(Clone, Debug, Hash)]
 struct Round {
     number: u64,
+    /// The read index: the commit index at the start of the round.
     index: Index,
     began: Instant,
     requesters: Vec<Requester>,
@@ -76,6 +80,7 @@ impl Round {
 pub(super) const MAX_REQUESTERS: usize = 1024;
 
 impl Rounds {
+    /// Queues a read for the next round.
     pub(super) fn ask(&mut self, requester: Requester) -> Result<(), NotNow> {
         let in_rounds: usize = self.open.iter().map(|round| round.requesters.len()).sum();
         if self.waiting.len() + in_rounds >= MAX_REQUESTERS {
@@ -111,6 +116,7 @@ impl Rounds {
         !self.waiting.is_empty() && self.open.front().is_none_or(|round| now >= round.began + READ_GATHERING)
     }
 
+    /// Opens a round for all waiting reads.
     pub(super) fn begin(&mut self, number: u64, index: Index, now: Instant) {
         let requesters = core::mem::take(&mut self.waiting);
         self.open.push_back(Round { number, index, began: now, requesters });
@@ -138,6 +144,7 @@ impl Rounds {
 }
 
 impl Leader {
+    /// Starts a round if one is due, and answers the reads of the rounds that a majority has confirmed.
     pub(super) fn confirm_reads(&mut self, common: &mut Common) {
         if self.rounds.is_idle() && !self.lease.awaits_confirmation() {
             return;

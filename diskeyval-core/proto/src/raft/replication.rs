@@ -12,6 +12,8 @@ use crate::types::entry::{MAX_BATCH_ENTRIES, that_fit_a_batch};
 use crate::types::{ClusterId, EntryId, Index, MAX_BATCH, earlier};
 
 impl Leader {
+    /// Sends each linked follower the entries that it lacks, as far as its window and pacing allow, and then
+    /// the commit index.
     pub(super) fn replicate(&mut self, common: &mut Common) {
         let configuration = common.configuration().entry();
         let log = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);

@@ -1,6 +1,6 @@
 //! Members with damaged files. They do not take part until a leader permits them to reset their storage.
 //!
-//! 1. A damaged member is no follower: it gets no entries, and its former acknowledgements do not count.
+//! 1. A damaged member is no follower: it gets no entries, and its earlier acknowledgements do not count.
 //! 2. The leader permits a reset only while a majority without that member is linked and holds all
 //!    committed entries, and no membership change is in progress. Otherwise the damaged files may contain
 //!    the only copy.
@@ -21,7 +21,7 @@ pub(crate) fn is_reset_permission(message: &Received) -> bool {
 }
 
 impl Raft {
-    /// A link to a member with damaged files is up.
+    /// Handles a new link to a member with damaged files.
     pub(crate) fn link_up_damaged(&mut self, peer: &NodeId) {
         self.common.peers.links.remove(peer);
         self.common.peers.damaged.insert(peer.clone());

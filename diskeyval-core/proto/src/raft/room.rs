@@ -21,7 +21,8 @@ const STUCK_TIMEOUTS: u32 = 10;
 /// The number of election timeouts by which a node without room delays its elections, if others have room.
 const DELAY_WITHOUT_ROOM: u32 = 2;
 
-/// The same for a node whose log a majority could not store.
+/// The number of election timeouts by which a node delays its elections if a majority could not store its
+/// log.
 const DELAY_AFTER_STUCK: u32 = 4;
 
 impl Common {
@@ -111,7 +112,7 @@ impl Leader {
 }
 
 impl Raft {
-    /// Notes that the disk of a member is full, or has room again.
+    /// Records that the disk of a member is full, or has room again.
     pub(crate) fn note_room(&mut self, peer: &NodeId, is_full: bool) {
         if is_full && self.common.peers.links.contains_key(peer) {
             self.common.peers.full.insert(peer.clone());

@@ -14,8 +14,9 @@ const SEGMENT_LEN: usize = 1024;
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Segments<T> {
     segments: VecDeque<Vec<T>>,
-    /// The number of released elements in the first segment. Empty elements have taken their places.
+    /// The number of released elements in the first segment. Default values have replaced them.
     released_len: usize,
+    /// The number of elements that are not released.
     len: usize,
 }
 

@@ -7,10 +7,13 @@ use crate::types::Settings;
 #[derive(Clone, Debug, Hash)]
 pub(super) struct RaftSettings {
     pub(super) election_timeout: Duration,
+    /// The interval between heartbeats.
     pub(super) heartbeat: Duration,
-    /// Each turn needs this product.
+    /// Twice `heartbeat`, computed once because each turn needs it.
     pub(super) two_heartbeats: Duration,
+    /// The limit of unacknowledged bytes for each follower.
     pub(super) append_window: usize,
+    /// The size limit of the log in memory. A follower accepts up to twice as much.
     pub(super) log_bytes: usize,
     /// How long a leader may rely on a confirmed round of heartbeats; `None` without leases.
     pub(super) lease: Option<Duration>,

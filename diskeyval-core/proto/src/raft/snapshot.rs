@@ -38,12 +38,14 @@ pub(crate) enum SnapshotMessage {
     Received { from: NodeId, transfer_id: u64, last: EntryId, offset: u64 },
 }
 
-/// How far the copy of a follower is. One of the fields changes while it advances.
+/// The progress of a snapshot transfer to a follower. One of the fields changes while it advances.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct CopyProgress {
+    /// The last entry that the follower has acknowledged.
     pub(crate) matched: Index,
-    /// The bytes of a snapshot.
+    /// The bytes of the snapshot that the follower has received.
     pub(crate) received: u64,
+    /// The number of the follower's reports that it is receiving or writing.
     reports: u32,
 }
 
@@ -58,7 +60,7 @@ impl Raft {
         self.common.configuration_at(index)
     }
 
-    /// Notes that a snapshot of the own state is durable.
+    /// Counts a snapshot of the own state that has become durable.
     pub(crate) fn note_snapshot(&mut self) {
         self.common.metrics.snapshots_taken += 1;
     }
@@ -89,7 +91,8 @@ impl Raft {
         matches!(&self.role, Role::Leader(leader) if leader.lagging().next().is_some())
     }
 
-    /// Returns the followers that take a snapshot, and the learners that take the log up to their admission.
+    /// Returns the followers in a snapshot transfer, and the learners that receive the log up to their
+    /// admission.
     pub(crate) fn copies(&self) -> impl Iterator<Item = (&NodeId, CopyProgress)> {
         let configuration = self.configuration();
         let is_in_transfer = move |(id, progress): &(&NodeId, &Progress)| {
@@ -108,7 +111,7 @@ impl Raft {
         self.lagging().any(|(lagging, ..)| lagging == peer)
     }
 
-    /// Sets the snapshot that is being sent to a follower. Zero means that the former one is of no use.
+    /// Sets the snapshot that is being sent to a follower. Zero means that the previous one is of no use.
     pub(crate) fn snapshot_begins(&mut self, peer: &NodeId, last: EntryId) {
         if let Role::Leader(leader) = &mut self.role {
             leader.snapshot_begins(peer, last);
@@ -140,8 +143,8 @@ impl Raft {
         self.common.send_durable_message(to, DurableMessage::Received { term, transfer_id, last, offset });
     }
 
-    /// Returns `true` if a leader's snapshot contains nothing new. Then the log stays, and is acknowledged
-    /// and committed up to that entry.
+    /// Acknowledges and commits the log up to the last entry of a leader's snapshot, if the snapshot contains
+    /// nothing new. Returns `true` in that case, and the snapshot need not be installed.
     pub(crate) fn has_all_of(&mut self, last: EntryId) -> bool {
         let common = &mut self.common;
         let has_all = last.index <= common.commit || common.log.holds(last);

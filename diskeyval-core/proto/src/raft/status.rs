@@ -67,8 +67,8 @@ impl Raft {
         Some(held.fold(self.common.commit, Index::min))
     }
 
-    /// Returns the members that have not caught up, if this node leads. Each has the number of committed entries that it lacks, unless
-    /// it has not answered this leader.
+    /// Returns the members that have not caught up, if this node leads. Each has the number of committed
+    /// entries that it lacks, unless it has not answered this leader.
     pub(crate) fn lags(&self) -> Option<Vec<(NodeId, Option<u64>)>> {
         let Role::Leader(leader) = &self.role else { return None };
         let Configuration::Seats(_, members) = self.configuration() else { return None };

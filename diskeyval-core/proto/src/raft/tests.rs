@@ -357,7 +357,7 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
     assert!(raft.commit() < index);
     assert!(raft.has_lost_entries(&id("b")) && !raft.has_lost_entries(&id("c")), "the status says so");
 
-    // That process may have been a copy. The next one has to have the same entries.
+    // That process may have been a clone. The next one has to have the same entries.
     for has_entries in [false, true] {
         raft.link_down(&id("b"));
         raft.note_new_process(&id("b"));
@@ -378,7 +378,7 @@ fn the_number_of_waiting_read_requests_is_limited() {
     let mut raft = leader();
     let refused =
         (0..1 << 20).find(|question| raft.ask_read(Requester::Peer(id("b"), *question), false).is_err());
-    // So many are answered in one turn, and as many wait for a round.
+    // `MAX_REQUESTERS` reads are answered in one turn, and the same number waits for a round.
     assert_eq!(refused, Some(2 * read_index::MAX_REQUESTERS as u64));
 }
 

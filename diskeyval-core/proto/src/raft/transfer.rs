@@ -31,8 +31,11 @@ const MAX_FAILURES: u32 = 1000;
 /// A leadership transfer in progress.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Transfer {
+    /// The successor.
     pub(super) to: NodeId,
+    /// Set once the successor has caught up and `TimeoutNow` was sent to it.
     has_sent_timeout_now: bool,
+    /// When the transfer fails, and the leader accepts proposals again.
     pub(super) give_up_at: Instant,
     /// The requesters that are notified if the transfer fails.
     pub(super) requesters: Vec<Requester>,
@@ -80,7 +83,7 @@ impl Preference {
         Preference { own_priority, ..Preference::default() }
     }
 
-    /// Notes the current leader.
+    /// Clears the failed attempts if this leader is the member that leadership was transferred to.
     pub(super) fn on_leader_seen(&mut self, leader: &NodeId) {
         if self.tried.as_ref() == Some(leader) {
             self.tried = None;
@@ -88,6 +91,7 @@ impl Preference {
         }
     }
 
+    /// Records a transfer to a member. It counts as failed until that member is seen as leader.
     pub(super) fn record_attempt(&mut self, to: &NodeId) {
         self.tried = Some(to.clone());
         self.failures = (self.failures + 1).min(MAX_FAILURES);
@@ -101,6 +105,7 @@ impl Preference {
         self.passed_over.get(id).is_some_and(|until| now < *until)
     }
 
+    /// Returns how long a leader waits before a transfer to a preferred member.
     fn stable_time(&self, election_timeout: Duration) -> Duration {
         election_timeout * (STABLE_TIMEOUTS * (1 + self.failures))
     }
@@ -161,6 +166,7 @@ impl Leader {
         Ok(())
     }
 
+    /// Checks that a member is a linked voter other than this node.
     fn check_successor(&self, common: &Common, to: &NodeId) -> Result<(), TransferError> {
         let configuration = common.configuration();
         if *to == common.id {
@@ -178,6 +184,7 @@ impl Leader {
         }
     }
 
+    /// Returns the linked voter with the longest matching log. Members that were slow leaders come last.
     pub(super) fn most_up_to_date(&self, common: &Common) -> Option<NodeId> {
         self.voters(common.configuration())
             .filter(|(id, _)| self.follower(id).is_some_and(|follower| follower.linked))
@@ -195,6 +202,7 @@ impl Leader {
         self.transfer = Some(Transfer { to, has_sent_timeout_now: false, give_up_at, requesters });
     }
 
+    /// Sends `TimeoutNow` once the successor holds the whole log.
     pub(super) fn finish_transfer(&mut self, common: &mut Common) {
         let Some(transfer) = &mut self.transfer else { return };
         let caught_up = self
@@ -223,6 +231,7 @@ impl Leader {
             .extend(requesters.into_iter().map(|requester| (requester, error.clone())));
     }
 
+    /// Fails the transfer if its time is over.
     pub(super) fn tick_transfer(&mut self, common: &mut Common) {
         if self.transfer.as_ref().is_some_and(|transfer| common.now >= transfer.give_up_at) {
             self.fail_transfer(common, TransferError::Lagging);
