@@ -40,6 +40,7 @@ impl Candidate {
 
     /// Asks the other members, and counts this node's own pre-vote.
     pub(super) fn ask_for_pre_votes(&mut self, common: &mut Common) -> Option<Transition> {
+        debug_assert!(self.pre, "only a pre-vote counts the own vote before it is durable");
         self.ask_all(common);
         self.count_vote(common, &common.id, common.incarnation, self.term, true)
     }
@@ -48,6 +49,7 @@ impl Candidate {
     pub(super) fn campaign(common: &mut Common, handed_over: bool) -> Candidate {
         common.metrics.elections_started += 1;
         common.enter_next_term_as_candidate();
+        debug_assert!(common.has_voted_for_itself(), "a candidate votes for itself");
         common.election.election_at = common.election.election_at.max(common.now + common.settings.heartbeat);
         let mut candidate =
             Candidate { term: common.term, pre: false, handed_over, granted: SmallSet::new() };
@@ -98,6 +100,11 @@ impl Candidate {
         term: Term,
         pre: bool,
     ) -> Option<Transition> {
+        debug_assert_eq!(
+            self.term,
+            if self.pre { common.term.next() } else { common.term },
+            "a change of term ends each election"
+        );
         let is_current = term == self.term && pre == self.pre;
         mutate!(is_current, PreGrantsCountAsVotes => term == self.term && (pre || !self.pre));
         mutate!(is_current, CountsGrantsOfOtherTerms => pre == self.pre);

@@ -222,6 +222,7 @@ impl Leader {
 
     /// Returns the members after the next step of the requested change. The current members are committed.
     pub(super) fn next_change(&mut self, common: &mut Common, members: &Membership) -> Option<Membership> {
+        debug_assert!(!members.is_joint(), "one change of voters at a time");
         let pending = self.change.as_ref()?;
         if let Some(error) = pending.failed.clone() {
             self.end_change(common, Err(error));
@@ -283,6 +284,10 @@ impl Leader {
 
     /// Ends the change, and reports the result to its requesters.
     fn end_change(&mut self, common: &mut Common, result: Result<Index, ReconfigureError>) {
+        debug_assert!(
+            !matches!(result, Ok(last) if last > common.commit),
+            "a change succeeds only once it is committed"
+        );
         let requesters = self.change.take().map(|pending| pending.requesters).unwrap_or_default();
         common.answers.changes.extend(requesters.into_iter().map(|requester| (requester, result.clone())));
     }
@@ -372,6 +377,7 @@ impl Leader {
         let mut next = members.clone();
         next.outgoing = members.seats.clone();
         next.seats = voters.iter().filter_map(|id| members.member(id).cloned()).collect();
+        debug_assert_eq!(next.seats.len(), voters.len(), "each new voter is a member already");
         next.learners.retain(|seat| next.seats.iter().all(|voter| voter.id != seat.id));
         let is_incoming = |seat: &&Seat| members.seat(&seat.id).is_none();
         for seat in next.seats.iter().filter(is_incoming) {
@@ -417,6 +423,7 @@ impl Leader {
 
 /// Returns the members after the change of voters.
 fn with_change(members: &Membership, demoted: &[NodeId]) -> Membership {
+    debug_assert!(members.is_joint(), "only a joint configuration is completed");
     let mut next = Membership { outgoing: Vec::new(), ..members.clone() };
     let stays = |seat: &&Seat| demoted.contains(&seat.id) && members.seat(&seat.id).is_none();
     let room = MAX_LEARNERS.saturating_sub(next.learners.len());
@@ -427,6 +434,7 @@ fn with_change(members: &Membership, demoted: &[NodeId]) -> Membership {
 
 /// Returns the members before the change of voters, without the learners that were added for it.
 fn without_change(members: &Membership, added_learners: &[NodeId]) -> Membership {
+    debug_assert!(members.is_joint(), "only a joint configuration is undone");
     let mut previous =
         Membership { seats: members.outgoing.clone(), outgoing: Vec::new(), ..members.clone() };
     let is_learner = |seat: &&Seat| previous.seat(&seat.id).is_none() && !added_learners.contains(&seat.id);

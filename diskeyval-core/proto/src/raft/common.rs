@@ -249,6 +249,7 @@ impl Common {
 
     /// Moves to a later term, in which this node has not voted, and stores that.
     fn advance_term(&mut self, term: Term) {
+        debug_assert!(term > self.term, "only a later term frees the vote");
         self.term = term;
         self.vote.candidate = None;
         if self.storage() == StorageKind::Disk && is(Mutant::TermNotStored) {
@@ -309,6 +310,11 @@ impl Common {
         is_same
     }
 
+    /// Returns `true` if this process has voted for itself in the current term.
+    pub(super) fn has_voted_for_itself(&self) -> bool {
+        self.vote.candidate.as_ref() == Some(&self.id) && self.vote.incarnation == Some(self.incarnation)
+    }
+
     /// Enters the next term and votes for this node. The vote counts once it is durable.
     pub(super) fn enter_next_term_as_candidate(&mut self) {
         self.enter_term(self.term.next(), None);
@@ -359,6 +365,7 @@ impl Common {
     pub(super) fn truncate_after(&mut self, index: Index) {
         assert!(index >= self.commit, "what is committed is never given up");
         self.truncate_in_memory(index);
+        debug_assert!(self.commit <= self.log.last().index, "truncation keeps all committed entries");
         // A pending acknowledgement may include removed entries.
         self.outbox.pending_ack = self.outbox.pending_ack.map(|matched| matched.min(index));
         if self.storage() == StorageKind::Disk && is(Mutant::TruncationNotStored) {
@@ -385,6 +392,11 @@ impl Common {
         // Of the compacted configurations, the last one is still in force at the start of the log.
         let compacted = self.known.memberships.iter().take_while(|(entry, _)| entry.index <= base).count();
         self.known.memberships.drain(..compacted.saturating_sub(1));
+        debug_assert!(
+            compacted == 0 || self.configuration_at(base).is_some(),
+            "compaction keeps the configuration at the base"
+        );
+        debug_assert!(base <= self.commit, "only committed entries are compacted");
     }
 
     /// Replaces the log by a snapshot. The snapshot is durable, and newer than our commit index.
@@ -410,11 +422,13 @@ impl Common {
         self.update_own_role();
         self.commit = last.index;
         self.disk.recalled = last.index;
+        debug_assert_eq!(self.log.base(), last, "the log continues at the end of the snapshot");
     }
 
     /// Raises the commit index, at most to the end of the log.
     pub(super) fn raise_commit(&mut self, to: Index) {
         self.commit = self.commit.max(to.min(self.log.last().index));
+        debug_assert!(self.commit <= self.log.last().index, "the commit index is within the log");
     }
 
     /// Returns `true` if this node belongs to a bootstrapped cluster: its log has an entry after the
@@ -454,6 +468,7 @@ impl Common {
     /// Records that our log equals the leader's up to this entry. One acknowledgement is sent at the end of
     /// the turn.
     pub(super) fn acknowledge(&mut self, matched: Index) {
+        debug_assert!(matched <= self.log.last().index, "only entries of the log are acknowledged");
         self.outbox.pending_ack = self.outbox.pending_ack.max(Some(matched));
     }
 
@@ -467,6 +482,7 @@ impl Common {
             return;
         };
         let Some(matched) = self.outbox.pending_ack.take() else { return };
+        debug_assert!(matched <= self.log.last().index, "no acknowledgement outlasts its entries");
         let claim = self.claim(leader, DurableMessage::Appended { term: self.term, matched });
         if self.storage() == StorageKind::Disk && is(Mutant::AckBeforeDurable) {
             self.hold_until(self.disk.store.opened(), claim);
@@ -562,6 +578,10 @@ impl Common {
         }
         for entry in entries {
             let entry = entry.map_err(|what| alloc::format!("an entry that {what}"))?;
+            debug_assert!(
+                entry.term <= self.term,
+                "no stored entry is from a later term than the stored term"
+            );
             self.disk.recalled = self.push_in_memory(entry);
         }
         Ok(recalled)

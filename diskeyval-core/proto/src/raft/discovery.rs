@@ -4,7 +4,9 @@ use alloc::vec::Vec;
 
 use super::leader::Follower;
 use super::{Raft, Role, Transition};
-use crate::types::{Address, ClusterId, Configuration, Entry, Genesis, Membership, NodeId, Payload, Seat};
+use crate::types::{
+    Address, ClusterId, Configuration, Entry, Genesis, Index, Membership, NodeId, Payload, Seat,
+};
 
 impl Raft {
     /// Stores a genesis with these voters, in a new term. An ordinary election follows: nodes with empty logs vote for a candidate
@@ -13,6 +15,7 @@ impl Raft {
         assert!(self.common.log.genesis().is_none(), "only a node without a log founds");
         self.transition(Transition::Follow(self.common.term.next(), None));
         let common = &mut self.common;
+        debug_assert_eq!(common.log.last().index, Index(0), "the genesis is the first entry");
         let cluster = ClusterId(common.prng.next_u128());
         let genesis = Genesis { cluster, storage: common.storage(), members: Membership::of(voters) };
         common.push(Entry::new(common.term, Payload::Genesis(genesis)));

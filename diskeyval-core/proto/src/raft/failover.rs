@@ -148,6 +148,7 @@ impl Raft {
         let common = &mut self.common;
         let turns = self.failover_turns.as_mut().filter(|turns| common.now >= turns.next_at)?;
         debug_assert!(matches!(self.role, Role::Follower), "each change of role ends the turns");
+        debug_assert!(common.election.failover.is_released, "only a released follower takes turns");
         turns.next_at = common.now + turns.period;
         if !common.is_hard_state_durable() || common.is_disk_stalled() {
             return None;

@@ -55,6 +55,7 @@ impl Raft {
         if self.common.log.last().index > commit {
             self.common.truncate_after(commit);
         }
+        debug_assert_eq!(self.common.log.last().index.next(), index, "a fed entry continues the log");
         if is(Mutant::UnstoredFeed) {
             self.common.push_in_memory(entry);
             self.common.raise_commit(index);

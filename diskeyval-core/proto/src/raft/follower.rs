@@ -88,6 +88,8 @@ pub(super) fn receive_leader_message(
     message: LeaderMessage,
     entries: Vec<Entry>,
 ) -> Option<Transition> {
+    debug_assert_eq!(message.term(), common.term, "a follower is in the term of its leader");
+    debug_assert_eq!(common.leader.as_ref(), Some(from), "only the leader is obeyed");
     common.record_leader_contact(from);
     common.reset_election_timer();
     match message {
@@ -176,6 +178,12 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
             Some(_) => common.truncate_after(Index(index.0 - 1)),
             None => {}
         }
+        debug_assert_eq!(
+            common.log.last().index.next(),
+            index,
+            "an entry has the same index as in the leader's log"
+        );
+        debug_assert!(index > common.commit, "no committed entry is replaced");
         common.push(entry);
     }
     // Acknowledge only entries that this message has confirmed. Later ones may come from another leader.
@@ -269,6 +277,7 @@ pub(super) fn screen_vote_request(
 
 /// Answers a request for a vote, after this node has entered its term.
 pub(super) fn vote(common: &mut Common, from: &NodeId, incarnation: Incarnation, request: &VoteRequest) {
+    debug_assert!(request.term <= common.term, "a node enters a term before it votes in it");
     let granted = is_eligible(common, request) && common.may_vote_for(from, incarnation);
     if granted {
         common.cast_vote(from, incarnation);

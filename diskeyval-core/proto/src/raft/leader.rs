@@ -96,6 +96,8 @@ pub(super) struct Follower {
 impl Leader {
     /// Starts to lead, and appends an entry of the new term.
     pub(super) fn new(common: &mut Common) -> Leader {
+        debug_assert!(common.has_voted_for_itself(), "a leader has voted for itself");
+        debug_assert!(common.leader.is_none(), "a term has at most one leader");
         common.metrics.leaderships_won += 1;
         common.leader = Some(common.id.clone());
         common.election.steps_aside = false;
@@ -148,12 +150,18 @@ impl Leader {
             Payload::Genesis(genesis.unwrap_or_else(|| new_genesis(common)))
         };
         self.append(common, payload);
+        debug_assert_eq!(common.log.last().index, self.first_index, "a term begins with one entry");
+        debug_assert_eq!(common.log.last().term, common.term, "a leader's log ends in its own term");
     }
 
     /// Stops leading, and fails the open reads and the membership change.
     pub(super) fn step_down(&mut self, common: &mut Common) {
         common.answers.reads.extend(self.rounds.give_up());
         self.fail_change(common);
+        debug_assert!(
+            self.rounds.is_idle() && self.change.is_none(),
+            "no read or change outlasts its leader"
+        );
     }
 
     /// Starts replication to a peer. It probably holds the whole log up to the first entry of this term, so
@@ -337,6 +345,7 @@ impl Leader {
 
     /// Sends a heartbeat to each linked follower, which asks it to confirm `round`.
     pub(super) fn send_heartbeats(&mut self, common: &mut Common, round: u64) {
+        debug_assert!(round <= common.last_round, "only rounds that have begun are sent");
         self.lease.on_round_sent(round, common.now);
         let configuration = common.configuration().entry();
         for (peer, follower) in &mut self.followers {
@@ -350,6 +359,7 @@ impl Leader {
             let commit = common.commit.min(progress.matched);
             mutate!(commit, HeartbeatCommitUnclamped => common.commit);
             progress.sent_commit = progress.sent_commit.max(commit);
+            debug_assert!(progress.sent_commit <= common.commit, "no follower is ahead of the commit index");
             common.metrics.append_entries_sent += 1;
             let heartbeat = Heartbeat {
                 term: common.term,
@@ -387,6 +397,14 @@ impl Leader {
 
     /// Appends an entry of this term, and returns its index. Replication starts at the end of the turn.
     pub(super) fn append(&mut self, common: &mut Common, payload: Payload) -> Index {
+        debug_assert!(common.has_voted_for_itself(), "a leader appends only in the term that it has won");
+        debug_assert!(!self.has_sent_timeout_now(), "nothing is appended while a successor campaigns");
+        debug_assert!(
+            common.log.is_bootstrapped()
+                || self.is_established(common)
+                || matches!(payload, Payload::Genesis(_)),
+            "only a genesis follows an uncommitted genesis"
+        );
         let entry = Entry::new(common.term, payload);
         let changes_members = matches!(entry.payload, Payload::Genesis(_) | Payload::Members(_));
         // All followers learn at once that such an entry is committed (`commit_message.rs`).
@@ -421,6 +439,7 @@ impl Leader {
 
     /// Counts the leader's own entries up to `last` towards the majority.
     pub(super) fn on_own_entries_durable(&mut self, last: Index) {
+        debug_assert!(last <= self.own_pending, "only entries that were written become durable");
         self.own_matched = self.own_matched.max(last);
     }
 
@@ -433,6 +452,7 @@ impl Leader {
         incarnation: Incarnation,
         message: &DurableMessage,
     ) -> Result<(), CloseReason> {
+        debug_assert_eq!(message.term(), common.term, "only replies of the current term count");
         let Some(follower) = self.followers.get_mut(from) else { return Ok(()) };
         let progress = &mut follower.progress;
         if !follower.linked || progress.incarnation != incarnation {
@@ -482,6 +502,10 @@ impl Leader {
                 if round <= progress.sent_round {
                     progress.confirmed_round = progress.confirmed_round.max(round);
                 }
+                debug_assert!(
+                    progress.confirmed_round <= progress.sent_round,
+                    "only rounds that were sent are confirmed"
+                );
                 if let Some((at, hash)) = compared {
                     self.record_state_hash(common, from, incarnation, at, hash);
                 }

@@ -81,9 +81,32 @@ impl Log {
         }
     }
 
+    /// Asserts the invariants that each change of the log has to keep.
+    #[inline(always)]
+    fn assert_invariants(&self) {
+        debug_assert!(self.base.index <= self.taken, "only applied entries are compacted");
+        debug_assert!(self.taken <= self.last.index, "only entries of the log are applied");
+        debug_assert_eq!(
+            self.decoded.len() as u64,
+            self.last.index.0 - self.taken.0,
+            "each unapplied entry is decoded"
+        );
+        debug_assert!(self.taken_bytes <= self.bytes, "the taken bytes are a part of all bytes");
+        debug_assert!(self.last_genesis <= self.last.index, "the last genesis is within the log");
+        debug_assert!(
+            self.last.index == Index(0) || self.genesis.is_some(),
+            "a log with entries has a genesis"
+        );
+    }
+
     /// Returns the last compacted entry; zero if there is none.
     pub(crate) fn base(&self) -> EntryId {
         self.base
+    }
+
+    /// Returns the last entry that was taken to be applied.
+    pub(super) fn taken(&self) -> Index {
+        self.taken
     }
 
     /// Returns the position of an entry in `entries`.
@@ -142,6 +165,7 @@ impl Log {
         self.entries.push(Stored { term: entry.term, bytes: entry.bytes });
         let payload = self.decoded.push_back_mut(entry.payload);
         self.untaken_growth += payload.most_growth();
+        self.assert_invariants();
         last.next()
     }
 
@@ -160,6 +184,7 @@ impl Log {
         if self.last() == EntryId::default() {
             self.genesis = None;
         }
+        self.assert_invariants();
     }
 
     /// Compacts the entries up to an index, as far as they were taken.
@@ -175,6 +200,7 @@ impl Log {
         self.taken_bytes = self.taken_bytes.saturating_sub(bytes);
         self.entries.release(count, |entries| touch(entries.iter().map(|entry| &entry.bytes)));
         self.base = EntryId { index: up_to, term };
+        self.assert_invariants();
     }
 
     /// Replaces the whole log by a snapshot that ends with `base` and has this level. `genesis` is that of the
@@ -194,6 +220,7 @@ impl Log {
             total_taken_bytes,
             ..Log::default()
         };
+        self.assert_invariants();
     }
 
     /// Only for a mutant: keeps the entries after `base`, even if they conflict with the snapshot.
@@ -223,6 +250,7 @@ impl Log {
         }
         self.total_taken_bytes += size as u64;
         self.taken = index;
+        self.assert_invariants();
         if matches!(payload, Payload::Write(_)) && up_to.0 > index.0 + 1 && is(Mutant::ApplySkips) {
             return Some((index, Payload::Noop));
         }

@@ -454,6 +454,11 @@ impl Raft {
             leader.settle(&mut self.common);
         }
         self.leave_if_removed();
+        debug_assert!(self.common.commit >= before.0, "the commit index never decreases");
+        debug_assert!(
+            self.common.commit <= self.common.log.last().index,
+            "the commit index is within the log"
+        );
         has_released || before != (self.common.commit, self.common.log.last())
     }
 
@@ -515,8 +520,15 @@ impl Raft {
         };
         self.role = role;
         self.failover_turns = None;
-        if self.is_leader() {
-            self.on_election_won();
+        match &self.role {
+            Role::Follower => {}
+            Role::Candidate(_) => {
+                debug_assert!(self.common.leader.is_none(), "a candidate follows no leader")
+            }
+            Role::Leader(_) => {
+                debug_assert_eq!(self.leader(), Some(&self.common.id), "a leader follows itself");
+                self.on_election_won();
+            }
         }
         next
     }
@@ -529,6 +541,7 @@ impl Raft {
         {
             return self.common.log.take_next(self.common.log.last().index);
         }
+        debug_assert!(self.common.log.taken() <= self.common.commit, "only committed entries are applied");
         self.common.log.take_next(self.common.commit.min(limit))
     }
 

@@ -134,6 +134,7 @@ impl Common {
             self.prng.once_to_twice(spread) + patience.saturating_sub(spread)
         };
         mutate!(wait, NoJitter => patience);
+        debug_assert!(wait >= patience, "jitter never shortens the patience");
         wait + timeout * self.election_delay()
     }
 
@@ -295,6 +296,13 @@ impl Raft {
     fn set_patience(&mut self, timeout: Duration) {
         let common = &mut self.common;
         let timeout = timeout.max(common.settings.election_timeout);
+        debug_assert!(
+            common
+                .patience
+                .max_timeout
+                .is_some_and(|max| timeout <= max.max(common.settings.election_timeout)),
+            "the patience stays within its limit"
+        );
         let increase = timeout.saturating_sub(common.patience.timeout);
         common.patience.timeout = timeout;
         let is_raised = timeout > common.settings.election_timeout;

@@ -75,6 +75,7 @@ impl Progress {
     /// `next`.
     pub(crate) fn new(incarnation: Incarnation, matched: Index, next: Index) -> Progress {
         let next = if matched > Index(0) { matched.next() } else { next };
+        debug_assert!(next > matched, "replication starts after the match index");
         Progress {
             incarnation,
             matched,
@@ -106,6 +107,14 @@ impl Progress {
     pub(super) fn probe_from(&mut self, next: Index) {
         if let Replication::Probe { next: first, .. } = &mut self.replication {
             *first = next.max(*first);
+        }
+    }
+
+    /// Returns `true` if the next entry to send is after `matched`, or the follower gets a snapshot.
+    fn is_next_after_matched(&self) -> bool {
+        match self.replication {
+            Replication::Probe { next, .. } | Replication::Stream { next, .. } => next > self.matched,
+            Replication::Snapshot { .. } => true,
         }
     }
 
@@ -168,6 +177,7 @@ impl Progress {
                 }
             }
         }
+        debug_assert!(self.is_next_after_matched(), "the next index is after the match index");
         has_advanced
     }
 
@@ -211,6 +221,7 @@ impl Progress {
             self.replication = Replication::Probe { next, asked: None };
             // The follower has ignored the commit index of the rejected append.
             self.sent_commit = self.matched.min(self.sent_commit);
+            debug_assert!(self.is_next_after_matched(), "no probe goes below the match index");
         }
         is_current
     }

@@ -118,6 +118,9 @@ impl Rounds {
 
     /// Opens a round for all waiting reads.
     pub(super) fn begin(&mut self, number: u64, index: Index, now: Instant) {
+        debug_assert!(!self.waiting.is_empty(), "a round serves at least one read");
+        debug_assert!(self.open.back().is_none_or(|last| last.number < number), "round numbers increase");
+        debug_assert!(self.open.back().is_none_or(|last| last.index <= index), "read indexes never decrease");
         let requesters = core::mem::take(&mut self.waiting);
         self.open.push_back(Round { number, index, began: now, requesters });
     }
@@ -161,6 +164,7 @@ impl Leader {
             self.send_heartbeats(common, round);
         }
         if let Some(round) = self.confirmed_round(common) {
+            debug_assert!(round <= common.last_round, "only rounds that have begun are confirmed");
             self.lease.on_round_confirmed(round, common.now);
             let answers = self.rounds.confirmed(round);
             common.answers.reads.extend(answers);

@@ -76,6 +76,8 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
         return None;
     }
     let sent_up_to = Index(prev.index.0 + entries as u64);
+    debug_assert!(sent_up_to <= last, "the next index is at most one after the log");
+    debug_assert!(entries <= MAX_BATCH_ENTRIES, "an append fits a frame");
     let sent = InFlight { sent: progress.sent(common.now), last: sent_up_to, bytes: size };
     match &mut progress.replication {
         Replication::Probe { asked, .. } => *asked = Some(sent),

@@ -20,6 +20,7 @@ impl Leader {
     /// Completes the bootstrap: after the genesis is committed, an ordinary entry follows. Later, makes the
     /// next membership change, requested or needed.
     pub(super) fn bootstrap_or_change_members(&mut self, common: &mut Common) {
+        debug_assert!(self.transfer.is_none(), "the members do not change during a leadership transfer");
         if self.change.is_none() && self.seats_in_order == Some(common.configuration().entry()) {
             debug_assert!(
                 matches!(common.configuration(), Configuration::Seats(_, members) if self.needed_change(common, members).is_none()),

@@ -70,6 +70,7 @@ impl<T: Default> Segments<T> {
             }
             self.released_len -= SEGMENT_LEN;
         }
+        debug_assert!(!self.segments.is_empty(), "the remaining elements have a segment");
         if is(Mutant::ReleasedEntriesStay) {
             return;
         }

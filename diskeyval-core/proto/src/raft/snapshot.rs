@@ -154,6 +154,7 @@ impl Raft {
         }
         common.acknowledge(last.index);
         common.raise_commit(last.index);
+        debug_assert!(common.commit >= last.index, "a skipped snapshot holds only committed entries");
         true
     }
 

@@ -195,6 +195,8 @@ impl Leader {
     }
 
     pub(super) fn begin_transfer(&mut self, common: &mut Common, to: NodeId, requesters: Vec<Requester>) {
+        debug_assert!(self.transfer.is_none(), "one leadership transfer at a time");
+        debug_assert!(self.followers.contains_key(&to), "the successor is a follower");
         common.metrics.transfers_started += 1;
         let timeout = common.settings.election_timeout;
         mutate!(timeout, HandOverForever => timeout * (1 << 20));
