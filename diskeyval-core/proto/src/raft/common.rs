@@ -171,7 +171,6 @@ pub(super) enum Claim {
 impl Common {
     pub(super) fn new(settings: &Settings, incarnation: Incarnation, prng: Prng) -> Common {
         let store = Store::new(settings.storage, settings.election_timeout);
-
         let mut common = Common {
             id: settings.node_id.clone(),
             incarnation,
@@ -535,7 +534,7 @@ impl Common {
         needs_reserve
     }
 
-    /// Returns the size of the records that wait for the disk.
+    /// Returns the size of the entries that wait for the disk.
     pub(super) fn queued_bytes(&self) -> usize {
         self.disk.store.queued_bytes()
     }
@@ -645,7 +644,9 @@ impl Raft {
 
     /// Drops an acknowledgement that waits for a leader. That leader would send all later entries again.
     pub(crate) fn drop_acknowledgement(&mut self) {
-        self.common.outbox.pending_ack.take_if(|_| self.common.leader.is_none());
+        if self.common.leader.is_none() {
+            self.common.outbox.pending_ack = None;
+        }
     }
 
     /// Writes all entries after the durable snapshot to the store again.

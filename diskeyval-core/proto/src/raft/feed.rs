@@ -39,7 +39,7 @@ impl Raft {
         is_held
     }
 
-    /// Stores a committed entry, in place of those that conflict with it.
+    /// Stores a committed entry, in place of the entries that conflict with it.
     pub(crate) fn store_committed(&mut self, index: Index, entry: Entry) -> Result<(), Gap> {
         if self.commit_if_held(EntryId { index, term: entry.term }) {
             return Ok(());

@@ -11,7 +11,6 @@
 use alloc::vec::Vec;
 
 use crate::mutants::{Mutant, is, mutate};
-
 use crate::raft::chains::Chains;
 use crate::raft::change::PendingChange;
 use crate::raft::check_quorum::KnownQuorum;
@@ -536,8 +535,7 @@ impl Leader {
         at: Index,
         hash: u128,
     ) {
-        let configuration = common.configuration();
-        if !configuration.counts(from, incarnation) {
+        if !common.configuration().counts(from, incarnation) {
             return;
         }
         common.metrics.hashes_compared += 1;
@@ -575,6 +573,7 @@ impl Leader {
     /// Advances the commit index to the last entry that a majority of the voters holds durably, if it
     /// belongs to the current term. All earlier entries are then committed as well (Raft, 5.4.2).
     fn commit(&mut self, common: &mut Common) {
+        // Most turns have nothing to commit, and need not compute the majority.
         let has_more = |follower: &Follower| follower.progress.matched > common.commit;
         if !common.is_alone() && !self.followers.values().any(has_more) {
             return;

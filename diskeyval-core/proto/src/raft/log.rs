@@ -2,7 +2,7 @@
 //!
 //! 1. Indexes are contiguous from the entry after `base` on, and terms never decrease. Entries up to `base`
 //!    are compacted: they are applied, and a snapshot contains their effect.
-//! 2. The first entry is a genesis. Only copies of it can stand between it and the first ordinary entry.
+//! 2. The first entry is a genesis. Only repetitions of it can precede the first ordinary entry.
 //! 3. `decoded` holds the decoded entries after `taken`, until they are applied. `base <= taken <= last`.
 //! 4. Compacted entries have no term, except for `base` itself. So a missing entry never equals another
 //!    one.

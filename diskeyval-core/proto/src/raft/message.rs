@@ -126,7 +126,7 @@ pub(crate) enum Received {
 /// A message to send.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Outgoing {
-    /// With the number of entries that follow: those of the log after the `prev` of an append.
+    /// With the number of entries that follow. They are in the log, after the `prev` of an append.
     LeaderMessage(LeaderMessage, usize),
     DurableMessage(DurableMessage),
 }

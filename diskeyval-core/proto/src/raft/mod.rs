@@ -424,7 +424,8 @@ impl Raft {
     /// advances the commit index, and replicates. Returns `true` if anything changed.
     pub(crate) fn settle(&mut self) -> bool {
         self.common.acknowledge_when_durable();
-        let before = (self.common.commit, self.common.log.last());
+        let commit_before = self.common.commit;
+        let last_before = self.common.log.last();
         if let Role::Leader(leader) = &mut self.role {
             leader.await_own_entries(&mut self.common);
         }
@@ -454,12 +455,12 @@ impl Raft {
             leader.settle(&mut self.common);
         }
         self.leave_if_removed();
-        debug_assert!(self.common.commit >= before.0, "the commit index never decreases");
+        debug_assert!(self.common.commit >= commit_before, "the commit index never decreases");
         debug_assert!(
             self.common.commit <= self.common.log.last().index,
             "the commit index is within the log"
         );
-        has_released || before != (self.common.commit, self.common.log.last())
+        has_released || self.common.commit != commit_before || self.common.log.last() != last_before
     }
 
     /// Returns role, term and last entry. While none of them changes, a turn only replicates, commits and

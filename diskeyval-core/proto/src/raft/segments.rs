@@ -54,7 +54,7 @@ impl<T: Default> Segments<T> {
         element
     }
 
-    /// Releases elements at the beginning. `prepare` gets those whose memory is about to be freed.
+    /// Releases elements at the beginning. `prepare` gets the elements whose memory is about to be freed.
     pub(super) fn release(&mut self, count: usize, prepare: impl Fn(&[T])) {
         let count = count.min(self.len);
         self.len -= count;
