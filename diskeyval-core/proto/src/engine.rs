@@ -185,7 +185,7 @@ impl Engine {
         // Consensus has to check its timers before it handles messages that arrived while this process may
         // have been suspended.
         self.raft.wake(self.now);
-        self.applying.begin_turn(&self.raft, &self.state.kv, self.snapshots.turn_at());
+        self.applying.begin_turn(&self.raft, &self.state.kv, self.snapshots.staggered_at_bytes());
         self.transport.set_leader(self.raft.has_living_leader(), self.raft.is_leader());
         Turn::of(self)
     }
@@ -303,8 +303,8 @@ impl Engine {
 
     /// Returns the bytes of the results that are stored for clients.
     #[cfg(test)]
-    pub(crate) fn results_of_clients(&self) -> usize {
-        self.state.kv.results_of_clients()
+    pub(crate) fn client_result_bytes(&self) -> usize {
+        self.state.kv.client_result_bytes()
     }
 
     /// Passes an input to the part that handles it.
@@ -316,7 +316,7 @@ impl Engine {
             }
             return;
         }
-        if self.observer.is_active() && self.observer.owns(parts!(self), &input) {
+        if self.observer.is_active() && self.observer.claims_input(parts!(self), &input) {
             self.pass_to_observer(input);
             return;
         }
@@ -502,9 +502,9 @@ impl Engine {
         self.state.answer_watches(self.now, &mut self.requests);
         self.answer_admin_requests();
         self.expire();
-        if let Some(next) = self.reported.other_leader(self.leader_and_term()) {
+        if let Some(next) = self.reported.unreported_leader(self.leader_and_term()) {
             self.effects.push_back(Effect::Event(self.reported.report_leader(next)));
-            self.slow_leaders.note_leader(parts!(self));
+            self.slow_leaders.on_leader_change(parts!(self));
         }
         self.report_not_admitted();
 

@@ -19,7 +19,7 @@ use core::time::Duration;
 use crate::small::{SmallMap, SmallSort};
 use crate::types::{Index, NodeId, RoleName, Standing, Status, Term};
 pub use finding::Finding;
-use scene::{Scene, Share, has_links, is_at_work};
+use scene::{Scene, Share, has_links, takes_part};
 
 /// What the statuses show. The text form is one line: the leader or `no leader`, then every problem.
 #[doc(alias = "troubleshooting")]
@@ -102,7 +102,7 @@ fn find_leader<'s>(scene: &Scene<'s>, findings: &mut Vec<Finding>) -> Option<(&'
     }
     let own = leaders.into_iter().filter_map(|(term, leaders)| Some((term, *leaders.first()?)));
     // A leader without a status of its own is known from its followers.
-    let told = scene.views.iter().filter(|view| is_at_work(view)).filter_map(|view| {
+    let told = scene.views.iter().filter(|view| takes_part(view)).filter_map(|view| {
         let leader = view.leader.as_ref().filter(|leader| scene.view(leader).is_none())?;
         Some((view.term, leader))
     });
@@ -113,7 +113,7 @@ fn find_leader<'s>(scene: &Scene<'s>, findings: &mut Vec<Finding>) -> Option<(&'
 }
 
 fn leads(view: &Status) -> bool {
-    view.role == RoleName::Leader && is_at_work(view)
+    view.role == RoleName::Leader && takes_part(view)
 }
 
 /// Reports different states after the same entry.
@@ -135,7 +135,7 @@ fn diverged(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
 fn led(scene: &Scene<'_>, leader: &NodeId, term: Term, findings: &mut Vec<Finding>) {
     let latest = scene.views.iter().map(|view| view.term).max().unwrap_or(term);
     former(scene, Some((leader, term)), latest, findings);
-    let lost = scene.views.iter().filter(|view| is_at_work(view) && view.leader.is_none() && !leads(view));
+    let lost = scene.views.iter().filter(|view| takes_part(view) && view.leader.is_none() && !leads(view));
     let nodes: Vec<NodeId> = lost.map(|view| view.node_id.clone()).collect();
     if !nodes.is_empty() {
         findings.push(Finding::Leaderless { nodes });
@@ -212,7 +212,7 @@ fn alone(scene: &Scene<'_>, view: &Status, findings: &mut Vec<Finding>) {
 
 /// Reports leaders of earlier terms, and their followers.
 fn former(scene: &Scene<'_>, now: Option<(&NodeId, Term)>, latest: Term, findings: &mut Vec<Finding>) {
-    for view in scene.views.iter().filter(|view| is_at_work(view)) {
+    for view in scene.views.iter().filter(|view| takes_part(view)) {
         let (node, term) = (view.node_id.clone(), view.term);
         if leads(view) {
             // `TwoLeaders` reports two leaders in one term.
@@ -232,7 +232,7 @@ fn former(scene: &Scene<'_>, now: Option<(&NodeId, Term)>, latest: Term, finding
 fn stand(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     for asks in [RoleName::PreCandidate, RoleName::Candidate] {
         let mut terms: SmallMap<Term, Vec<NodeId>> = SmallMap::new();
-        for view in scene.views.iter().filter(|view| is_at_work(view) && view.role == asks) {
+        for view in scene.views.iter().filter(|view| takes_part(view) && view.role == asks) {
             terms.entry(view.term).or_default().push(view.node_id.clone());
         }
         findings.extend(terms.into_iter().map(|(term, nodes)| Finding::Stand { nodes, role: asks, term }));
@@ -273,7 +273,7 @@ fn links(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
         for view in scene.views.iter().filter(|view| has_links(view) && view.node_id != *member.id) {
             let Some(seen) = scene::member(view, member.id).filter(|seen| !seen.linked) else { continue };
             let trouble = seen.trouble.clone().unwrap_or_else(|| scene::NOT_YET.into());
-            let hears = |other: &&Status| is_at_work(other) && scene::hears(other, &view.node_id);
+            let hears = |other: &&Status| takes_part(other) && scene::is_connected_to(other, &view.node_id);
             if member.view.filter(hears).is_some() {
                 let (deaf, unheard) = (view.node_id.clone(), member.id.clone());
                 one_way.push(Finding::OneWay { deaf, unheard, trouble });
@@ -316,7 +316,7 @@ fn standings(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
             None if scene.founded && !scene.members.is_empty() => findings.push(Finding::Stranger { node }),
             // The corrupted file may be the one that holds the incarnation, so this counts for running nodes
             // only.
-            Some(Some(seat)) if seat != view.incarnation && is_at_work(view) => {
+            Some(Some(seat)) if seat != view.incarnation && takes_part(view) => {
                 findings.push(Finding::AnotherLife { node, incarnation: view.incarnation, seat });
             }
             Some(_) | None => {}
@@ -333,12 +333,12 @@ fn standings(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
 /// Reports lagging nodes and uncommitted entries.
 fn logs(scene: &Scene<'_>, leader: Option<(&NodeId, Term)>, findings: &mut Vec<Finding>) {
     let leader = leader.and_then(|(leader, _)| scene.view(leader));
-    let working = || scene.views.iter().filter(|view| is_at_work(view));
+    let working = || scene.views.iter().filter(|view| takes_part(view));
     let committed = working().map(|view| view.commit_index).max().unwrap_or_default();
     for member in &scene.members {
         let node = member.id.clone();
         match member.view {
-            Some(view) if !is_at_work(view) => {}
+            Some(view) if !takes_part(view) => {}
             Some(view) if view.last_index < committed => {
                 findings.push(Finding::Lags { node, last: view.last_index, committed });
             }

@@ -38,7 +38,7 @@ pub use crate::transport::SERVICE_MESSAGES;
 pub use crate::types::config::{MIN_MEMORY, options, without_cluster};
 pub use crate::types::{
     Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Found, Hosts, Kept,
-    Latencies, Lifetime, Lookup, Lookups, Measured, Patch, TOUCHED, TTLS, Tally, compact, counter,
+    Latencies, Lifetime, Lookup, Lookups, Measured, PREFETCH_BATCH, Patch, TTLS, Tally, compact, counter,
     key_in_queue, millis, revision_ceiling, whole,
 };
 use crate::types::{
@@ -207,7 +207,7 @@ extend!(UpdateExt for Update {
 });
 
 extend!(ViewExt for View {
-    fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.touch(keys) }
+    fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.prefetch(keys) }
     fn has_lease(&self, key: &[u8]) -> bool { self.has_lease(key) }
     fn grows_by(&self, op: &Op) -> bool { self.grows_by(op) }
     fn is_absent_since(&self, key: &[u8], revision: u64) -> bool { self.is_absent_since(key, revision) }

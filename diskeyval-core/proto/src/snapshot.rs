@@ -78,12 +78,12 @@ impl Snapshots {
     }
 
     /// Staggers the snapshots of the voters again, after an entry or a snapshot may have changed the members.
-    pub(crate) fn members_applied(&mut self, own: &NodeId, raft: &Raft, kv: &Machine) {
+    pub(crate) fn on_members_applied(&mut self, own: &NodeId, raft: &Raft, kv: &Machine) {
         self.compaction.stagger(own, raft, kv);
     }
 
     /// Returns the total bytes of applied entries at which this voter's next staggered snapshot is due.
-    pub(crate) fn turn_at(&self) -> Option<u64> {
+    pub(crate) fn staggered_at_bytes(&self) -> Option<u64> {
         self.compaction.turn_at
     }
 
@@ -204,7 +204,7 @@ impl Snapshots {
 
     /// Installs the snapshot that an observer has got from a member, unless it has nothing new. Returns `true` if that has already
     /// replaced the state.
-    pub(crate) fn install_fed(
+    pub(crate) fn install_for_observer(
         &mut self,
         snapshot: Snapshot,
         raft: &mut Raft,
@@ -235,8 +235,8 @@ impl Snapshots {
     }
 
     /// Abandons the snapshot in progress if the disk had no room for it. Returns `true` in that case.
-    pub(crate) fn had_no_room(&mut self, raft: &Raft) -> bool {
-        self.compaction.had_no_room(self.now, raft)
+    pub(crate) fn abandon_if_no_room(&mut self, raft: &Raft) -> bool {
+        self.compaction.abandon_if_no_room(self.now, raft)
     }
 
     /// Starts a snapshot if one is due, writes the next part, and installs a durable snapshot from a
@@ -277,7 +277,7 @@ impl Snapshots {
         let up_to =
             self.catch_ups.limit_for_followers(wanted, snapshot_cost, self.now, &self.transfers, raft);
         let up_to = self.catch_ups.limit_for_state(up_to, self.frozen.needs_log_after(), raft);
-        self.compaction.release_log(up_to, raft);
+        self.compaction.compact_log(up_to, raft);
         self.compaction.expire(self.now, requests);
         if !self.frozen.old_states.is_empty() {
             self.frozen.old_states.free_slice();
@@ -294,7 +294,7 @@ impl Snapshots {
         };
         self.incoming = None;
         let is_for_observer = core::mem::take(&mut self.is_for_observer);
-        if raft.has_all_of(snapshot.last) {
+        if raft.skip_snapshot_if_held(snapshot.last) {
             return false;
         }
         let Snapshot { last, genesis, configuration, mut machine } = snapshot;

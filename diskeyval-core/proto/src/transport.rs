@@ -331,7 +331,7 @@ impl Transport {
 
     /// Sets the members from an applied entry.
     pub(crate) fn set_members(&mut self, at: Index, members: Membership) {
-        if members.names(&self.hello.node, self.hello.incarnation) {
+        if members.admits(&self.hello.node, self.hello.incarnation) {
             self.hello.seated = Some(at);
         }
         self.members.apply(at, members);

@@ -41,8 +41,8 @@ pub(crate) use batch::{
 };
 pub use callers::{Caller, Callers, Tally};
 pub use command::{Command, Expect, Outcome, Versioned, counter};
-pub use compact::{TOUCHED, compact};
-pub(crate) use compact::{make_room, touch};
+pub use compact::{PREFETCH_BATCH, compact};
+pub(crate) use compact::{make_room, prefetch};
 pub use config::{
     Address, ClientAccess, ClientConfig, ClientSettings, Config, Discovery, Limits, MAX_CLUSTER_NAME,
     MAX_MEMBERS, Peer, Persistence, Redis, RedisTls, Secret, Settings, Tls, TlsFiles,
@@ -66,7 +66,7 @@ pub(crate) use latency::{SlowDisks, slow_disk_remedy};
 pub(crate) use level::Level;
 pub use lock_key::key_in_queue;
 pub use lookup::{Lookup, Lookups};
-pub(crate) use membership::{Configuration, Half, MAX_KNOWN, MAX_LEARNERS, Membership, Seat};
+pub(crate) use membership::{Configuration, MAX_KNOWN, MAX_LEARNERS, Membership, Seat, VoterSet};
 pub use membership::{Member, MemberChange};
 pub use memory::MemoryUsage;
 pub use revision_ages::Age;

@@ -4,7 +4,7 @@
 
 use alloc::collections::BTreeSet;
 
-use crate::transport::client_wire::MOST_PAGES;
+use crate::transport::client_wire::MAX_PAGES_BY_STAGE;
 use crate::types::Instant;
 
 /// A node drops begun scans once it keeps 1024 for one client.
@@ -50,9 +50,11 @@ impl Pages {
     fn has_room(&self, nth: Nth) -> bool {
         let ([first, next], [_, waiting]) = (self.sent.each_ref().map(BTreeSet::len), &self.held);
         match nth {
-            Nth::Next => next < MOST_PAGES[1],
+            Nth::Next => next < MAX_PAGES_BY_STAGE[1],
             // Each first page may begin another scan. One always passes, so that long scans do not starve short ones.
-            Nth::First => first + next + waiting.len() < if first == 0 { MOST_BEGUN } else { MOST_PAGES[0] },
+            Nth::First => {
+                first + next + waiting.len() < if first == 0 { MOST_BEGUN } else { MAX_PAGES_BY_STAGE[0] }
+            }
         }
     }
 }

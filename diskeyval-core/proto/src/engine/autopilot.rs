@@ -165,15 +165,15 @@ impl Autopilot {
                 let decision = format!("gives up its founding, since {member} belongs to a cluster");
                 node.raft.drop_bootstrap();
                 node.transport.forget_founding();
-                node.decide(decision);
+                node.report_decision(decision);
             }
             (None, _) if replicas.may_found => {
                 let Some(Ok(voters)) = self.founding(node.facts()).map(|founding| founding.check()) else {
                     return;
                 };
                 let names: Vec<&str> = voters.iter().map(|seat| seat.id.as_str()).collect();
-                node.decide(format!("founds a cluster with the voters {}", names.join(", ")));
-                node.raft.found(voters);
+                node.report_decision(format!("founds a cluster with the voters {}", names.join(", ")));
+                node.raft.bootstrap(voters);
                 if let Some(replicas) = node.transport.replicas_mut() {
                     replicas.may_found = false;
                 }
@@ -198,7 +198,7 @@ impl Autopilot {
         };
         if may_forget {
             if replicas.forget_vanished_cluster(node.now) {
-                node.decide(FORGETS_CLUSTER.into());
+                node.report_decision(FORGETS_CLUSTER.into());
             }
         } else if node.raft.log().genesis().is_none() {
             if is(Mutant::DirectoryForgetsCluster) {
@@ -221,7 +221,7 @@ impl Autopilot {
         let Some(replicas) = node.transport.replicas() else { return outlook(Pace::Calm, Vec::new()) };
         let mut members = replicas
             .answered()
-            .filter(|(_, replica)| replica.said.cluster().is_some() && replica.id != node.own.id);
+            .filter(|(_, replica)| replica.probe.cluster().is_some() && replica.id != node.own.id);
         let (member, answer) = members.next().unzip();
         // A replica that has just found a member is usually admitted or served within moments. Dozens of
         // replicas may have started with it, so it does not probe more meanwhile.
@@ -300,7 +300,7 @@ impl Autopilot {
         }
     }
 
-    pub(super) fn note_host_name(&mut self, peer: &NodeId, name: String) {
+    pub(super) fn record_host_name(&mut self, peer: &NodeId, name: String) {
         let Autopilot { host_names, introductions, .. } = self;
         host_names.insert(peer.clone(), name);
         host_names.retain(|id, name| introductions.contains_key(id) && is_zone(name));
@@ -314,7 +314,7 @@ impl Autopilot {
         }
     }
 
-    pub(super) fn note_introduction(
+    pub(super) fn record_introduction(
         &mut self,
         node: &mut Parts<'_>,
         peer: &NodeId,
@@ -327,7 +327,7 @@ impl Autopilot {
         }
     }
 
-    pub(super) fn note_placement(&mut self, peer: &NodeId, placement: Placement) {
+    pub(super) fn record_placement(&mut self, peer: &NodeId, placement: Placement) {
         if let Some((introduction, _)) = self.introductions.get_mut(peer) {
             introduction.placement = Some(Placement {
                 machine: placement.machine.filter(|machine| is_machine(machine)),

@@ -21,7 +21,7 @@ use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::mutate;
 use crate::requests::{PendingRequests, Watches};
-use crate::transport::client_wire::{MOST_PAGES, Rejection};
+use crate::transport::client_wire::{MAX_PAGES_BY_STAGE, Rejection};
 use crate::transport::{
     ClientMessage, ClientQuestion, ClientReply, Failure, Packed, PartOfScan, Transport, WriteRejection,
 };
@@ -207,7 +207,7 @@ impl Clients {
 
     /// Returns why this client cannot ask for another page now.
     fn check_pages(&self, conn: ConnId, stage: ScanStage) -> Result<(), Failure> {
-        let most = MOST_PAGES[stage as usize];
+        let most = MAX_PAGES_BY_STAGE[stage as usize];
         if self.counts.get(&conn).is_some_and(|counts| counts.pages[stage as usize] >= most) {
             return Err(Failure::Unable(format!("the client waits for {most} pages of scans")));
         }
@@ -226,7 +226,7 @@ impl Clients {
         self.check_count(conn, false)?;
         // The oldest pending write of a client releases all results before it, so it needs no room.
         let is_oldest = number.seq <= number.floor;
-        if !is_oldest && server.kv.results_of(number.session) > GUARANTEED_RESULT_BYTES {
+        if !is_oldest && server.kv.result_bytes_of(number.session) > GUARANTEED_RESULT_BYTES {
             server.check_results()?;
         }
         Ok(())
@@ -539,7 +539,7 @@ impl Server<'_> {
 
     /// Returns an error if the results that are stored for clients take too much memory for more.
     fn check_results(&self) -> Result<(), Failure> {
-        if self.kv.results_of_clients() > self.limits.buffer_bytes {
+        if self.kv.client_result_bytes() > self.limits.buffer_bytes {
             return Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into()));
         }
         Ok(())

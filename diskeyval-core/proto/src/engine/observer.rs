@@ -119,7 +119,7 @@ impl Observer {
         let found = node.transport.found_members().filter(|(.., cluster)| *cluster == feed.cluster);
         let mut addresses: Vec<Address> = found.map(|(address, ..)| address.clone()).collect();
         if !feed.is_inquiry {
-            addresses.extend(replicas.of_members().cloned());
+            addresses.extend(replicas.member_addresses().cloned());
         }
         feed.uplink.set_addresses(addresses);
         let redirect_to = if self.uplink().is_some() { node.state.kv.members() } else { None };
@@ -165,7 +165,8 @@ impl Observer {
             *unserved_since = None;
             return;
         }
-        let is_other = |cluster: &ClusterId| *cluster != feed.cluster && transport.is_meant(*cluster);
+        let is_other =
+            |cluster: &ClusterId| *cluster != feed.cluster && transport.name_means_cluster(*cluster);
         let Some(other_cluster) = found_clusters().find(is_other) else {
             *unserved_since = None;
             return;
@@ -215,7 +216,7 @@ impl Observer {
             replica.is_full()
                 && replicas.is_fresh(replica, node.now)
                 && own_cluster.is_none_or(|own| own == *cluster)
-                && node.transport.is_meant(*cluster)
+                && node.transport.name_means_cluster(*cluster)
         };
         let by_probe = node.transport.found_members().find(is_full).map(|(.., cluster)| cluster);
         // A learner that has given its slot to another replica need not wait for a probe.
@@ -279,7 +280,7 @@ impl Observer {
     /// Returns `true` if an input concerns a connection of the observer. First ends the feed if the log now
     /// belongs to another cluster.
     #[cold]
-    pub(super) fn owns(&mut self, node: &mut Parts<'_>, input: &Input) -> bool {
+    pub(super) fn claims_input(&mut self, node: &mut Parts<'_>, input: &Input) -> bool {
         // Before it has a log, a replica follows any leader that admits it.
         if node.raft.is_bootstrapped()
             && let Some(genesis) = node.raft.log().genesis()
@@ -354,7 +355,7 @@ impl Observer {
         {
             node.requests.begin_observing(feed.uplink.route());
             *unknown_writes_before = Some(node.requests.metrics.writes_unknown);
-            node.decide("serves through a member, since the cluster has no place for it".into());
+            node.report_decision("serves through a member, since the cluster has no place for it".into());
         }
         if self.uplink().is_some()
             && let Some((feed, mut subscriber)) = self.subscription(node)
@@ -451,7 +452,7 @@ impl Observer {
         let replicas = node.transport.replicas()?;
         let is_seen = |seat: &Seat| {
             let is_in_seat =
-                |replica: &Replica| replica.id == seat.id && Some(replica.said.incarnation) == seat.bound;
+                |replica: &Replica| replica.id == seat.id && Some(replica.probe.incarnation) == seat.bound;
             // A linked member is not probed. Links remain of an admission that was never committed.
             let is_linked = seat.bound.is_some() && node.raft.linked_incarnation(&seat.id) == seat.bound;
             is_linked

@@ -45,7 +45,7 @@ impl<'e> Facts<'e> {
     /// Returns how the stored log lists this node, whatever other nodes have reported.
     pub(super) fn in_log(self) -> InLog {
         let id = &self.own.id;
-        if self.members().is_some_and(|members| members.names(id, self.own.incarnation)) {
+        if self.members().is_some_and(|members| members.admits(id, self.own.incarnation)) {
             InLog::Incarnation
         } else if self.raft.configuration().has_name(id) && self.raft.log().genesis().is_some() {
             InLog::Id
@@ -83,7 +83,7 @@ impl Parts<'_> {
     }
 
     /// Reports a decision to the program, and keeps it for the status.
-    pub(super) fn decide(&mut self, what: String) {
+    pub(super) fn report_decision(&mut self, what: String) {
         if self.decisions.len() == MAX_DECISIONS {
             self.decisions.pop_front();
         }

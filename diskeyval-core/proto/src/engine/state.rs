@@ -69,14 +69,14 @@ impl State {
     /// Returns a view of all keys, at this node's estimate of the present time.
     pub(super) fn view(&self) -> View {
         let mut view = self.kv.view_at(self.clock.time());
-        view.usage.quota = self.quota.least().unwrap_or(0);
+        view.usage.quota = self.quota.of_cluster().unwrap_or(0);
         view
     }
 
     /// Applies a committed entry.
     pub(super) fn apply(&mut self, index: Index, payload: Payload, raft: &Raft) -> Applied {
         let has_time = payload.time().is_some();
-        self.watches.history.go_on_to(index);
+        self.watches.history.begin_entry(index);
         let applied = match self.journal {
             None => self.kv.apply_with(index, payload, &mut self.watches.history.previous),
             Some(_) => self.apply_with_journal(index, payload),

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Finding;
-use super::scene::{self, Scene, is_at_work, serves};
+use super::scene::{self, Scene, serves, takes_part};
 use crate::small::SmallMap;
 use crate::types::{DiscoveryStatus, NodeId, Part, Standing, Status};
 
@@ -12,7 +12,7 @@ fn discovering<'s>(scene: &Scene<'s>) -> impl Iterator<Item = (&'s Status, &'s D
     scene
         .views
         .iter()
-        .filter(|view| is_at_work(view))
+        .filter(|view| takes_part(view))
         .filter_map(|view| Some((*view, view.discovery.as_ref()?)))
 }
 

@@ -232,7 +232,7 @@ fn voters_to_start(status: &Status) -> Option<String> {
     }
     let missing = reach.needed - reach.counted;
     // A voter that is connected and does not count has lost its data.
-    let absent = scene.could_return(&reach).into_iter().filter(|id| !scene::hears(status, id));
+    let absent = scene.could_return(&reach).into_iter().filter(|id| !scene::is_connected_to(status, id));
     let with_address = |id: NodeId| match scene::member(status, &id).map(|member| member.address.as_str()) {
         None | Some("") => id.to_string(),
         Some(address) => format!("{id} at {address}"),

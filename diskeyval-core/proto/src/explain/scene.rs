@@ -60,12 +60,12 @@ pub(super) fn member<'s>(view: &'s Status, id: &NodeId) -> Option<&'s MemberStat
 }
 
 /// Returns `true` if a node is connected to another one.
-pub(super) fn hears(view: &Status, id: &NodeId) -> bool {
+pub(super) fn is_connected_to(view: &Status, id: &NodeId) -> bool {
     member(view, id).is_some_and(|member| member.linked)
 }
 
 /// Returns `true` if a node takes part in the cluster, so that its connections are meaningful.
-pub(super) fn is_at_work(view: &Status) -> bool {
+pub(super) fn takes_part(view: &Status) -> bool {
     match view.standing {
         Standing::Founding(_)
         | Standing::Waiting(_)
@@ -87,11 +87,11 @@ pub(super) fn serves(view: &Status) -> bool {
 
 /// Returns `true` if a node connects to all members, so that a missing connection is a problem. An observer connects to one.
 pub(super) fn has_links(view: &Status) -> bool {
-    is_at_work(view) && view.standing != Standing::Observer
+    takes_part(view) && view.standing != Standing::Observer
 }
 
 fn is_only_observed(views: &[&Status]) -> bool {
-    views.iter().any(|view| is_at_work(view)) && !views.iter().any(|view| has_links(view))
+    views.iter().any(|view| takes_part(view)) && !views.iter().any(|view| has_links(view))
 }
 
 impl<'s> Scene<'s> {
@@ -108,7 +108,7 @@ impl<'s> Scene<'s> {
         let not_stopping = views.iter().filter(|view| view.standing != Standing::Stopping);
         let source = not_stopping.max_by_key(|view| {
             let log = (view.last_term, view.last_index, view.commit_index);
-            (is_at_work(view), view.cluster_id.is_some(), has_links(view), log, view.members.len())
+            (takes_part(view), view.cluster_id.is_some(), has_links(view), log, view.members.len())
         });
         let voters = source.iter().flat_map(|view| &view.members).filter(|member| member.part.votes());
         let mut members: Vec<&MemberStatus> = voters.collect();
@@ -179,8 +179,10 @@ impl<'s> Scene<'s> {
     /// Returns `true` if a member is up, and is this node or is connected to it in both directions.
     pub(super) fn reaches(&self, view: &Status, member: &Member<'_>) -> bool {
         let is_itself = *member.id == view.node_id;
-        let is_linked_both_ways =
-            || hears(view, member.id) && member.view.is_none_or(|other| hears(other, &view.node_id));
+        let is_linked_both_ways = || {
+            is_connected_to(view, member.id)
+                && member.view.is_none_or(|other| is_connected_to(other, &view.node_id))
+        };
         member.up && (is_itself || is_linked_both_ways())
     }
 
@@ -306,7 +308,7 @@ fn is_up(voter: &Member<'_>, views: &[&Status], founded: bool) -> bool {
         },
         None => views
             .iter()
-            .filter(|view| is_at_work(view))
+            .filter(|view| takes_part(view))
             .any(|view| member(view, voter.id).is_some_and(|seen| seen.linked && seen.trouble.is_none())),
     }
 }

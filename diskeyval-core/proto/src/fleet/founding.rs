@@ -110,7 +110,7 @@ impl Founding<'_> {
         }
         let seat = |(id, (address, replica)): (&NodeId, (&Address, &Replica))| Seat {
             id: id.clone(),
-            bound: Some(replica.said.incarnation),
+            bound: Some(replica.probe.incarnation),
             address: Some(address.clone()),
         };
         Ok(found.into_iter().take(self.voters).map(seat).collect())
@@ -118,7 +118,7 @@ impl Founding<'_> {
 
     /// Returns `true` if an address has answered as this process.
     fn has_reached_itself(&self) -> bool {
-        self.replicas.answered().any(|(_, replica)| replica.said.boot == self.own.boot)
+        self.replicas.answered().any(|(_, replica)| replica.probe.boot == self.own.boot)
     }
 
     /// Returns the replicas by their ids, if all are blank.
@@ -149,7 +149,7 @@ impl Founding<'_> {
             if let Some(why) = mismatch(address, replica, &self.own) {
                 return Err(why);
             }
-            if replica.said.state != ReplicaState::Blank {
+            if replica.probe.state != ReplicaState::Blank {
                 return Err(format!(
                     "{} at {address} is not blank: it takes part in a founding, waits for a cluster that it has met, or is set to \
                     `join`",
@@ -157,7 +157,7 @@ impl Founding<'_> {
                 ));
             }
             let (first, first_replica) = *found.entry(&replica.id).or_insert((address, replica));
-            if first_replica.said.boot != replica.said.boot {
+            if first_replica.probe.boot != replica.probe.boot {
                 return Err(duplicate(&replica.id, first, address));
             }
         }
@@ -167,9 +167,9 @@ impl Founding<'_> {
 
 /// Returns why a replica cannot be in one cluster with this node.
 pub(crate) fn mismatch(address: &Address, replica: &Replica, own: &Probe) -> Option<String> {
-    let Replica { id, said, .. } = replica;
-    match (said.state, own.state) {
-        _ if said.cluster_name != own.cluster_name => Some(format!(
+    let Replica { id, probe, .. } = replica;
+    match (probe.state, own.state) {
+        _ if probe.cluster_name != own.cluster_name => Some(format!(
             "{id} at {address} has another cluster name: give all replicas the same one, and each cluster a DNS name of its own"
         )),
         (ReplicaState::InCluster { id: theirs, .. }, ReplicaState::InCluster { id: ours, .. })
@@ -180,7 +180,7 @@ pub(crate) fn mismatch(address: &Address, replica: &Replica, own: &Probe) -> Opt
                 own secret. Otherwise stop the replicas of the wrong cluster, and keep their directories for what only they have"
             ))
         }
-        _ if said.storage != own.storage => Some(format!(
+        _ if probe.storage != own.storage => Some(format!(
             "{id} at {address} and this node differ in their storage: give all replicas a directory, or none"
         )),
         _ => None,

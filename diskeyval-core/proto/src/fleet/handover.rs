@@ -23,7 +23,7 @@ use super::ranking::{Health, Observed, Roles, has_majority, is_among};
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
 use crate::types::Instant;
-pub(crate) use progress::{CatchUps, Sighting};
+pub(crate) use progress::{CatchUps, ProgressSample};
 
 /// If all replicas stop within this time, the same voters are needed at the next start.
 pub(crate) const STOP_TOGETHER: Duration = Duration::from_millis(1500);
@@ -140,7 +140,7 @@ impl Handover {
     }
 
     /// Records that a successor has made progress, which restarts the timeout.
-    pub(crate) fn note_progress(&mut self, now: Instant) {
+    pub(crate) fn record_progress(&mut self, now: Instant) {
         if is(Mutant::FixedDeadline) {
             return;
         }
@@ -217,7 +217,8 @@ impl Roles {
                 next.iter().copied().filter(|voter| !ends_with_its_data(voter)).collect();
             // This is the last moment at which a majority can do without the voters that do not answer.
             let answers = |voter: &&Observed| voter.health <= Health::Lagging;
-            if remaining.iter().copied().filter(answers).count() <= remaining.len() / 2 && !self.is_newly_led
+            if remaining.iter().copied().filter(answers).count() <= remaining.len() / 2
+                && !self.has_new_leader
             {
                 remaining.retain(answers);
             }

@@ -58,7 +58,7 @@ pub(crate) enum Authenticity {
     /// Probes are on their way.
     Unknown,
     /// It is a clone: the original has run at this address at the same time.
-    Copy(Address),
+    Cloned(Address),
 }
 
 impl Replicas {
@@ -120,7 +120,7 @@ impl Replicas {
     }
 
     /// Records that a process is a clone, unless the name lists it.
-    pub(crate) fn note_copy(&mut self, boot: u128, original: Address) {
+    pub(crate) fn record_clone(&mut self, boot: u128, original: Address) {
         if let Some(claim) = self.names.claims.iter_mut().find(|claim| claim.boot == boot) {
             claim.original = Some(original);
         }
@@ -143,7 +143,7 @@ impl Replicas {
             target.is_listed() && (process.address == Some(address) || target.has_answered_as(process.id))
         };
         let is_rival =
-            |replica: &Replica| replica.id == *process.id && replica.said.incarnation == process.incarnation;
+            |replica: &Replica| replica.id == *process.id && replica.probe.incarnation == process.incarnation;
         let mut rival = None;
         for (address, target) in
             self.targets.iter_mut().filter(|(address, target)| may_be_there(address, target))
@@ -160,7 +160,7 @@ impl Replicas {
             claim.original = rival;
         }
         let result = match &claim.original {
-            Some(original) => Authenticity::Copy(original.clone()),
+            Some(original) => Authenticity::Cloned(original.clone()),
             None if awaits_probes => Authenticity::Unknown,
             None => Authenticity::Original,
         };

@@ -68,7 +68,7 @@ pub(crate) struct Observed {
     /// It has waited for half of its handover.
     pub(crate) is_overdue: bool,
     /// It runs an earlier release, which would lose its leases with its membership. So it is not removed to make room.
-    pub(crate) keeps_place: bool,
+    pub(crate) must_stay_member: bool,
     /// It has never joined, and no probe finds it. A replica may end between its last probe and its admission.
     pub(crate) is_absent: bool,
     /// Its priority as a leader; higher is preferred.
@@ -139,7 +139,7 @@ pub(crate) struct Roles {
     /// The members have not changed for `replaceAfter`.
     pub(crate) is_calm: bool,
     /// The leader was elected within the last election timeout, so the best successor may not have answered yet.
-    pub(crate) is_newly_led: bool,
+    pub(crate) has_new_leader: bool,
 }
 
 /// How well a replica fits beside other members. The fields are compared in order, and the lowest is the best.
@@ -238,7 +238,8 @@ impl Roles {
 
     /// Returns the change that replaces the voters that go, and adds missing ones (change 1).
     fn change_voters(&self) -> Option<Choice> {
-        if self.is_newly_led && self.successors(Health::Near).any(|learner| learner.health == Health::Near) {
+        if self.has_new_leader && self.successors(Health::Near).any(|learner| learner.health == Health::Near)
+        {
             return None;
         }
         let voters = || self.present_voters();
@@ -402,7 +403,7 @@ impl Roles {
             mutate!(is_absent, AbsentLearnerStays => false);
             is_absent
         };
-        let worst = self.learners().filter(|learner| !learner.keeps_place).max_by_key(|learner| {
+        let worst = self.learners().filter(|learner| !learner.must_stay_member).max_by_key(|learner| {
             let rank = self.rank(&learner.profile, self.members.iter());
             (is_absent(learner), learner.health > Health::Near, rank, Candidate::learner(learner).tie_break())
         })?;

@@ -98,7 +98,7 @@ pub(crate) struct ProbeDetails {
 pub(crate) struct Replica {
     pub(crate) id: NodeId,
     /// What it said about itself in that answer.
-    pub(crate) said: Probe,
+    pub(crate) probe: Probe,
     pub(crate) introduction: Introduction,
     /// Since then, this process has answered every probe, and in the same way.
     pub(crate) since: Instant,
@@ -108,12 +108,12 @@ pub(crate) struct Replica {
 
 impl Replica {
     pub(crate) fn has_data(&self) -> bool {
-        self.said.cluster().or_else(|| self.introduction.placement.as_ref()?.cluster).is_some()
+        self.probe.cluster().or_else(|| self.introduction.placement.as_ref()?.cluster).is_some()
     }
 
     /// Returns `true` if it says that its cluster takes no more learners.
     pub(crate) fn is_full(&self) -> bool {
-        matches!(self.said.state, ReplicaState::InCluster { is_full: true, .. })
+        matches!(self.probe.state, ReplicaState::InCluster { is_full: true, .. })
     }
 }
 
@@ -177,7 +177,7 @@ impl Target {
         if is(Mutant::ListsFormerProcess) {
             return;
         }
-        self.boot = Some(replica.said.boot);
+        self.boot = Some(replica.probe.boot);
     }
 
     /// Returns `true` if the name lists the address, or has listed it for the process there.
@@ -322,11 +322,11 @@ impl Replicas {
     /// Returns `true` if the log or the last answer says that an address is that of a member.
     fn is_member(&self, address: &Address, target: &Target) -> bool {
         self.members.contains(address)
-            || target.answer.as_ref().is_ok_and(|replica| replica.said.cluster().is_some())
+            || target.answer.as_ref().is_ok_and(|replica| replica.probe.cluster().is_some())
     }
 
     /// Returns the addresses that count, and at which the log has a member.
-    pub(crate) fn of_members(&self) -> impl Iterator<Item = &Address> {
+    pub(crate) fn member_addresses(&self) -> impl Iterator<Item = &Address> {
         self.members.iter().filter(|address| self.targets.contains_key(address))
     }
 
@@ -424,15 +424,15 @@ impl Replicas {
 
     /// Returns `true` unless the name means another cluster: some listed address answers as another one, and none as this one. A clone
     /// that was restored elsewhere has the same secret, and must not take the replicas of production.
-    pub(crate) fn is_meant(&self, cluster_name: &str, belongs: impl Fn(&Replica) -> bool) -> bool {
+    pub(crate) fn name_means_cluster(&self, cluster_name: &str, belongs: impl Fn(&Replica) -> bool) -> bool {
         let listed = self.targets.values().filter(|target| target.is_listed());
         let answers = listed.clone().filter_map(|target| target.answer.as_ref().ok());
-        let mut answers = answers.filter(|replica| replica.said.cluster_name == cluster_name);
+        let mut answers = answers.filter(|replica| replica.probe.cluster_name == cluster_name);
         if answers.clone().any(belongs) {
             return true;
         }
         let are_all_probed = self.is_resolved && listed.into_iter().all(|target| target.ended_at.is_some());
-        are_all_probed && answers.all(|replica| replica.said.cluster().is_none())
+        are_all_probed && answers.all(|replica| replica.probe.cluster().is_none())
     }
 
     /// Returns the addresses of two processes with this id that have been running at the same time.
@@ -445,7 +445,7 @@ impl Replicas {
             let overlaps =
                 |other: &Replica| replica.probed_at > other.since && other.probed_at > replica.since;
             let other =
-                same_id.clone().find(|(_, other)| other.said.boot != replica.said.boot && overlaps(other));
+                same_id.clone().find(|(_, other)| other.probe.boot != replica.probe.boot && overlaps(other));
             Some((address, other?.0))
         })
     }
@@ -482,20 +482,20 @@ impl Replicas {
         target.ended_at = Some(now);
         target.checked_at = Some(probed_at);
         self.schedule.wake();
-        target.answer = answer.map(|(id, said, introduction)| {
-            if target.source == Source::Listed || target.boot.is_none_or(|boot| boot == said.boot) {
-                target.boot = Some(said.boot);
+        target.answer = answer.map(|(id, probe, introduction)| {
+            if target.source == Source::Listed || target.boot.is_none_or(|boot| boot == probe.boot) {
+                target.boot = Some(probe.boot);
                 target.seen_at = now;
             } else {
                 target.source = Source::Reported;
             }
             // After a pause of this process, nobody knows what has happened meanwhile.
             let is_unchanged = |previous: &&Replica| {
-                previous.id == id && previous.said == said && now.since(previous.probed_at) <= max_gap
+                previous.id == id && previous.probe == probe && now.since(previous.probed_at) <= max_gap
             };
             let since =
                 target.answer.as_ref().ok().filter(is_unchanged).map_or(now, |previous| previous.since);
-            Replica { id, said, introduction, since, probed_at }
+            Replica { id, probe, introduction, since, probed_at }
         });
         Some(address.clone())
     }

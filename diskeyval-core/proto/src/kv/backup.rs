@@ -169,7 +169,7 @@ fn expired(snapshot: Snapshot, time: u64) -> Snapshot {
     let Snapshot { last, genesis, configuration, mut machine } = snapshot;
     loop {
         machine.apply(machine.applied().next(), Payload::Tick(time));
-        if machine.expiries().first().is_none_or(|due| due > time) {
+        if machine.expiries().earliest_time().is_none_or(|due| due > time) {
             break;
         }
     }

@@ -18,7 +18,7 @@ use crate::types::{LeaseId, PreviousEnd, compact, state_bytes};
 
 /// The maximum number of keys that one tick expires. The keys of a lease are never split, so the last lease
 /// of a tick may exceed it.
-pub(crate) const MOST_AT_ONCE: usize = 4096;
+pub(crate) const MAX_EXPIRED_PER_TICK: usize = 4096;
 
 /// The maximum number of keys that are attached to one lease.
 const MAX_KEYS_PER_LEASE: u32 = 4096;
@@ -170,7 +170,7 @@ impl Expiries {
     }
 
     /// Returns the earliest time at which a key or a lease expires.
-    pub(crate) fn first(&self) -> Option<u64> {
+    pub(crate) fn earliest_time(&self) -> Option<u64> {
         self.earliest_key_time().into_iter().chain(self.earliest_lease_time()).min()
     }
 
@@ -192,8 +192,8 @@ impl Expiries {
     /// Returns how far the clock of a leader may run ahead of the replicated time: an eighth of the time
     /// until the next expiry, at least 2 s and at most 2 min. However long an outage lasts, no more of it
     /// counts.
-    pub(crate) fn most_ahead(&self) -> u64 {
-        let left = self.first().map_or(0, |first| first.saturating_sub(self.time));
+    pub(crate) fn max_clock_lead(&self) -> u64 {
+        let left = self.earliest_time().map_or(0, |first| first.saturating_sub(self.time));
         (left / 8).clamp(2_000, 120_000)
     }
 
@@ -294,7 +294,7 @@ impl Expiries {
 
     /// Returns the leases that have no keys, and whose owner passes a test. These include all sessions of
     /// those owners.
-    pub(crate) fn without_keys(&self, is_wanted_owner: impl Fn(u128) -> bool) -> Vec<LeaseId> {
+    pub(crate) fn leases_without_keys(&self, is_wanted_owner: impl Fn(u128) -> bool) -> Vec<LeaseId> {
         let leases = self.leases().into_iter();
         leases
             .filter(|(_, lease)| lease.keys == 0 && is_wanted_owner(lease.owner))
@@ -342,15 +342,15 @@ impl Expiries {
         Some(keys)
     }
 
-    /// Removes and returns the keys and leases that are due, until [`MOST_AT_ONCE`] keys are reached. The
+    /// Removes and returns the keys and leases that are due, until [`MAX_EXPIRED_PER_TICK`] keys are reached. The
     /// caller must delete the keys.
     ///
     /// All nodes have to agree on the order: by time, keys before leases, and then by key or id.
     pub(super) fn take_due(&mut self) -> (Vec<Bytes>, Vec<LeaseId>) {
         let mut keys = Vec::new();
         let mut leases = Vec::new();
-        while keys.len() < MOST_AT_ONCE
-            && let Some(first) = self.first()
+        while keys.len() < MAX_EXPIRED_PER_TICK
+            && let Some(first) = self.earliest_time()
             && first <= self.time
         {
             if self.earliest_key_time() == Some(first) {

@@ -65,7 +65,7 @@ impl History {
     }
 
     /// Records that the entry at this index is being applied.
-    pub(crate) fn go_on_to(&mut self, index: Index) {
+    pub(crate) fn begin_entry(&mut self, index: Index) {
         self.follow(Index(index.0.saturating_sub(1)));
         self.applied = index;
     }
@@ -196,7 +196,7 @@ mod tests {
 
     fn push(history: &mut History, key: &'static str, revision: u64, size: usize) {
         let update = Update::new(key.into(), Some(alloc::vec![0; size].into()), revision, None, Cause::Set);
-        history.go_on_to(Index(revision));
+        history.begin_entry(Index(revision));
         history.push(update);
     }
 
@@ -213,7 +213,7 @@ mod tests {
             history.reaches_back_to(5) && !history.reaches_back_to(4),
             "the last one stays, however large"
         );
-        history.go_on_to(Index(7));
+        history.begin_entry(Index(7));
         assert!(history.reaches_back_to(5), "entries without an update are no gap");
         history.follow(Index(9));
         assert!(
@@ -228,7 +228,7 @@ mod tests {
         history.drop_oversized(20_000);
         assert!(history.reaches_back_to(0));
         let update = Update { revision: 2, ..history.updates_after(0).next().expect("an update").2() };
-        history.go_on_to(Index(2));
+        history.begin_entry(Index(2));
         (0..3).for_each(|_| history.push(update.clone()));
         assert_eq!(history.after(1).count(), 3, "watches that wait get all of them");
         history.drop_oversized(20_000);

@@ -29,7 +29,7 @@ fn queue_of(key: &[u8]) -> &[u8] {
 impl Handovers {
     /// Records a handover, if an update that was just applied removes a key from the queue of a lock.
     #[inline(always)]
-    pub(crate) fn note(&mut self, update: &Update, kv: &Machine) {
+    pub(crate) fn record_update(&mut self, update: &Update, kv: &Machine) {
         if update.value.is_none()
             && is_lock_key(&update.key)
             && let Some(previous) = &update.previous

@@ -20,8 +20,8 @@ use crate::kv::{Expiries, Growth, Usage, View, growth, lock_keys};
 use crate::mutants::{Mutant, is};
 use crate::types::{
     Cause, ClusterId, Command, Content, Expect, Found, Index, LeaseId, Level, Membership, Op, Outcome, Owner,
-    Payload, Position, PreviousEnd, SessionId, TOUCHED, Update, Versioned, Write, WriteResult, compact,
-    state_bytes,
+    PREFETCH_BATCH, Payload, Position, PreviousEnd, SessionId, Update, Versioned, Write, WriteResult,
+    compact, state_bytes,
 };
 
 /// States are compared at every multiple of this index.
@@ -149,7 +149,7 @@ impl Machine {
             }
             Payload::OpenSession(owner) => {
                 let is_admitted =
-                    self.members().is_some_and(|members| members.names(&owner.node, owner.incarnation));
+                    self.members().is_some_and(|members| members.admits(&owner.node, owner.incarnation));
                 let id = is_admitted.then(|| self.sessions.open(at.0, owner.clone()));
                 Applied::Session { owner, id }
             }
@@ -160,7 +160,7 @@ impl Machine {
                     self.clients.end(lease);
                 }
                 let mut updates = Vec::with_capacity(due.len());
-                for keys in due.chunks(TOUCHED) {
+                for keys in due.chunks(PREFETCH_BATCH) {
                     self.map.prefetch(keys.iter().map(|key| &key[..]));
                     updates.extend(
                         keys.iter().filter_map(|key| {
@@ -191,13 +191,13 @@ impl Machine {
 
     /// Loads the keys of the next entries into the CPU cache ([`Map::prefetch`]). Returns the maximum number
     /// of entries that one call covers.
-    pub(crate) fn touch<'p>(&self, payloads: impl Iterator<Item = &'p Payload>) -> usize {
-        self.map.prefetch(payloads.take(TOUCHED).filter_map(only_key));
-        TOUCHED
+    pub(crate) fn prefetch<'p>(&self, payloads: impl Iterator<Item = &'p Payload>) -> usize {
+        self.map.prefetch(payloads.take(PREFETCH_BATCH).filter_map(only_key));
+        PREFETCH_BATCH
     }
 
     /// Loads the key of one entry into the CPU cache.
-    pub(crate) fn touch_one(&self, payload: &Payload) {
+    pub(crate) fn prefetch_one(&self, payload: &Payload) {
         if let Some(key) = only_key(payload) {
             self.map.prefetch_one(key);
         }
@@ -446,7 +446,7 @@ impl Machine {
     }
 
     /// Returns the bytes of the results that are kept for a client's session.
-    pub(crate) fn results_of(&self, session: LeaseId) -> usize {
+    pub(crate) fn result_bytes_of(&self, session: LeaseId) -> usize {
         self.clients.bytes_of(session)
     }
 
@@ -456,7 +456,7 @@ impl Machine {
     }
 
     /// Returns the bytes of the results that are kept for all clients. The time grows with the number of sessions.
-    pub(crate) fn results_of_clients(&self) -> usize {
+    pub(crate) fn client_result_bytes(&self) -> usize {
         self.clients.bytes()
     }
 

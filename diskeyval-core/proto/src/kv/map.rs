@@ -15,10 +15,10 @@ mod heads;
 mod key;
 mod leaf;
 mod node;
+mod prefetch;
 mod prefix;
 mod range;
 mod separators;
-mod touch;
 
 use core::fmt;
 

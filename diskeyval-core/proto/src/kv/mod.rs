@@ -24,7 +24,7 @@ mod view;
 pub use crate::types::lock_key::is_lock_key;
 pub use backup::{Backup, BackupReader, BackupStream, BackupSummary, BackupVerifier, BadBackup};
 pub(crate) use clients::CLIENT_WINDOW;
-pub(crate) use expiries::{Expiries, MOST_AT_ONCE};
+pub(crate) use expiries::{Expiries, MAX_EXPIRED_PER_TICK};
 pub(crate) use growth::Growth;
 pub(crate) use history::{History, size as update_bytes};
 pub(crate) use holders::{Handovers, count_locks};

@@ -189,7 +189,7 @@ impl Scan {
 impl View {
     /// Returns one page of a scan, as [`scan`](View::scan) does. If the keys are only counted, a page counts
     /// at most [`MAX_COUNTED`], as many as an engine has time for.
-    pub(crate) fn scan_some(&self, scan: &Scan) -> Page {
+    pub(crate) fn scan_bounded(&self, scan: &Scan) -> Page {
         if !scan.count_only {
             return self.scan(scan);
         }

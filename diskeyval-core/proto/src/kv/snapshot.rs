@@ -127,7 +127,7 @@ pub(crate) struct Encoder {
     /// Encoded bytes that were not returned yet.
     output: BytesMut,
     /// The number of encoded pairs.
-    pairs_made: usize,
+    pairs_encoded: usize,
     /// Whether the last pair was encoded.
     has_all_pairs: bool,
     /// The sum of the hashes of all pairs, as the state has maintained it.
@@ -155,7 +155,7 @@ impl Encoder {
             pairs,
             expiries,
             output,
-            pairs_made: 0,
+            pairs_encoded: 0,
             has_all_pairs: false,
             stored_hash,
             map_hash: 0,
@@ -169,8 +169,8 @@ impl Encoder {
     }
 
     /// Returns how many pairs were encoded so far.
-    pub(crate) fn pairs_made(&self) -> usize {
-        self.pairs_made
+    pub(crate) fn pairs_encoded(&self) -> usize {
+        self.pairs_encoded
     }
 
     /// Returns whether all bytes were returned.
@@ -203,7 +203,7 @@ impl Encoder {
             };
             let key = pair.key();
             let found = pair.found();
-            self.pairs_made += 1;
+            self.pairs_encoded += 1;
             self.output.reserve(PAIR_HEADER_BYTES + key.len() + found.value.len() + MAX_EXPIRY_BYTES);
             for len in [key.len(), found.value.len()] {
                 self.output.put_u32_le(u32::try_from(len).unwrap_or(u32::MAX));

@@ -117,7 +117,7 @@ impl View {
     }
 
     /// Loads these keys into the CPU cache ([`Map::prefetch`]).
-    pub(crate) fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
+    pub(crate) fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
         self.map.prefetch(keys);
     }
 

@@ -216,7 +216,7 @@ impl Leader {
 
     /// Returns `true` if there was no contact with a majority of the incoming half for as long as the patience.
     fn has_lost_incoming(&self, common: &Common) -> bool {
-        let last_contact = self.last_contact_with(common, common.configuration().halves().take(1));
+        let last_contact = self.last_contact_with(common, common.configuration().voter_sets().take(1));
         common.has_timed_out(last_contact)
     }
 

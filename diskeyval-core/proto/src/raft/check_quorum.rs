@@ -5,7 +5,7 @@ use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::quorum::reached;
-use crate::types::{EntryId, Half, Instant};
+use crate::types::{EntryId, Instant, VoterSet};
 
 /// The result of the last check. It stays valid until its time is over, unless a follower is removed: later contacts
 /// can only extend it.
@@ -53,7 +53,7 @@ impl Leader {
         // its office; see `change.rs`.
         let skipped_halves = usize::from(self.can_undo_change(common));
         let last_contact =
-            self.last_contact_with(common, common.configuration().halves().skip(skipped_halves));
+            self.last_contact_with(common, common.configuration().voter_sets().skip(skipped_halves));
         if common.has_timed_out(last_contact) && is(Mutant::NoCheckQuorum) {
             return Some(common.now);
         }
@@ -73,7 +73,7 @@ impl Leader {
             |at: &Option<Instant>| at.is_some_and(|at| common.now.since(at) < common.patience.timeout);
         let recent =
             self.map_followers(|progress| progress.last_contact).filter(|(_, _, at)| is_recent(at)).count();
-        common.configuration().halves().all(|half| recent + 1 >= half.quorum())
+        common.configuration().voter_sets().all(|half| recent + 1 >= half.quorum())
     }
 
     /// Returns the last time at which the leader had contact with a majority of each half. The leader
@@ -81,7 +81,7 @@ impl Leader {
     pub(super) fn last_contact_with<'h>(
         &self,
         common: &Common,
-        halves: impl Iterator<Item = Half<'h>>,
+        halves: impl Iterator<Item = VoterSet<'h>>,
     ) -> Option<Instant> {
         let last_contact = self
             .map_followers(|progress| progress.last_contact)

@@ -123,7 +123,7 @@ impl Raft {
     /// Returns the linked followers of this leader, each with the commit index that was sent to it, and the last of
     /// its entries that is committed, unless an append with that index follows soon.
     #[cfg(any(test, feature = "inspect"))]
-    pub(crate) fn told(&self) -> impl Iterator<Item = (&NodeId, Index, Index)> {
+    pub(crate) fn sent_commits(&self) -> impl Iterator<Item = (&NodeId, Index, Index)> {
         let leader = if let Role::Leader(leader) = &self.role { Some(leader) } else { None };
         let followers = leader.into_iter().flat_map(|leader| leader.followers());
         followers.filter(|(_, follower)| follower.linked).map(|(peer, Follower { progress, .. })| {
@@ -140,7 +140,7 @@ impl Raft {
     /// Returns the followers of this leader that could take more entries, each with the last one that was sent to it.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn sent(&self) -> impl Iterator<Item = (&NodeId, Index)> {
-        self.told().filter_map(|(peer, ..)| match self.progress(peer)?.replication {
+        self.sent_commits().filter_map(|(peer, ..)| match self.progress(peer)?.replication {
             Replication::Stream { next, bytes, .. } if bytes < self.common.settings.append_window => {
                 Some((peer, Index(next.0 - 1)))
             }
@@ -149,7 +149,7 @@ impl Raft {
     }
 
     /// Records that a peer waits until the last entry of the log is committed.
-    pub(crate) fn note_awaited_by(&mut self, peer: &NodeId) {
+    pub(crate) fn set_awaited_by(&mut self, peer: &NodeId) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(peer)
         {
@@ -158,7 +158,7 @@ impl Raft {
     }
 
     /// Records whether programs of a linked peer watch for changes.
-    pub(crate) fn note_watching(&mut self, peer: &NodeId, is_watching: bool) {
+    pub(crate) fn set_peer_watching(&mut self, peer: &NodeId, is_watching: bool) {
         if is_watching && self.common.peers.links.contains_key(peer) {
             self.common.peers.watching.insert(peer.clone());
         } else {

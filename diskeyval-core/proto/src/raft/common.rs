@@ -385,7 +385,7 @@ impl Common {
     }
 
     /// Compacts the log up to an index, but not beyond the durable snapshot.
-    pub(super) fn release_log(&mut self, up_to: Index) {
+    pub(super) fn compact_log(&mut self, up_to: Index) {
         self.log.release(up_to.min(self.disk.store.durable_snapshot().index));
         let base = self.log.base().index;
         // Of the compacted configurations, the last one is still in force at the start of the log.

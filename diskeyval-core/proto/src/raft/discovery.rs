@@ -11,7 +11,7 @@ use crate::types::{
 impl Raft {
     /// Stores a genesis with these voters, in a new term. An ordinary election follows: nodes with empty logs vote for a candidate
     /// that has a genesis, and the leader repeats it in its own term.
-    pub(crate) fn found(&mut self, voters: Vec<Seat>) {
+    pub(crate) fn bootstrap(&mut self, voters: Vec<Seat>) {
         assert!(self.common.log.genesis().is_none(), "only a node without a log founds");
         self.transition(Transition::Follow(self.common.term.next(), None));
         let common = &mut self.common;
@@ -46,7 +46,7 @@ impl Raft {
 
     /// Lets a new process of a member show that it has the entries that the previous process lacked. The
     /// previous process may have been a clone.
-    pub(crate) fn note_new_process(&mut self, id: &NodeId) {
+    pub(crate) fn on_peer_restarted(&mut self, id: &NodeId) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(progress) = leader.lost_entries.remove(id)
             && leader.follower(id).is_none()
@@ -56,7 +56,7 @@ impl Raft {
     }
 
     /// Records a follower's report that it is writing a snapshot to its disk.
-    pub(crate) fn note_report(&mut self, from: &NodeId) {
+    pub(crate) fn record_snapshot_report(&mut self, from: &NodeId) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(from)
         {
@@ -65,7 +65,7 @@ impl Raft {
     }
 
     /// Stores the address at which a probe has found a member. The leader writes it to the log.
-    pub(crate) fn note_probed_address(&mut self, id: &NodeId, address: &Address) {
+    pub(crate) fn set_probed_address(&mut self, id: &NodeId, address: &Address) {
         if let Role::Leader(leader) = &mut self.role
             && self.common.known.announced.get(id) != Some(address)
         {

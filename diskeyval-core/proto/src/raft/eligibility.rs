@@ -11,7 +11,7 @@ impl Common {
         let configuration = self.configuration();
         if let Configuration::Seats(_, members) = configuration
             && !self.is_voter()
-            && members.names(&self.id, self.incarnation)
+            && members.admits(&self.id, self.incarnation)
             && is(Mutant::LearnerCampaigns)
         {
             return true;

@@ -100,7 +100,7 @@ impl Raft {
     }
 
     /// Records whether a peer uses lease reads, for as long as its link lasts.
-    pub(crate) fn note_lease_reads(&mut self, peer: &NodeId, uses_lease_reads: bool) {
+    pub(crate) fn set_peer_lease_reads(&mut self, peer: &NodeId, uses_lease_reads: bool) {
         if !uses_lease_reads && self.common.peers.links.contains_key(peer) {
             self.common.peers.without_lease_reads.insert(peer.clone());
         }

@@ -595,13 +595,13 @@ impl Leader {
         let configuration = common.configuration();
         let own = core::iter::once((&common.id, common.incarnation, self.own_matched));
         let matched = self.map_followers(|progress| progress.matched).chain(own);
-        let held = reached(configuration.halves(), matched.clone());
-        mutate!(held, CommitsWithOneTooFew => nearly_reached(configuration.halves(), matched.clone()));
+        let held = reached(configuration.voter_sets(), matched.clone());
+        mutate!(held, CommitsWithOneTooFew => nearly_reached(configuration.voter_sets(), matched.clone()));
         mutate!(held, RemovedLeaderCounts => {
-            if common.is_voter() { held } else { nearly_reached(configuration.halves(), matched.clone()) }
+            if common.is_voter() { held } else { nearly_reached(configuration.voter_sets(), matched.clone()) }
         });
         mutate!(held, LearnerCounts => {
-            if configuration.has_learners() { nearly_reached(configuration.halves(), matched) } else { held }
+            if configuration.has_learners() { nearly_reached(configuration.voter_sets(), matched) } else { held }
         });
         held
     }
@@ -618,7 +618,7 @@ impl Leader {
     }
 
     /// Sets the snapshot that is being sent to a follower. Zero means that the previous one is of no use.
-    pub(super) fn snapshot_begins(&mut self, peer: &NodeId, entry: EntryId) {
+    pub(super) fn set_snapshot_in_transfer(&mut self, peer: &NodeId, entry: EntryId) {
         if let Some(Replication::Snapshot { last }) =
             self.followers.get_mut(peer).map(|follower| &mut follower.progress.replication)
         {

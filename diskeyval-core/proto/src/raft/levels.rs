@@ -115,7 +115,7 @@ impl Leader {
 
 impl Raft {
     /// Records the protocol version of a peer. Its link is about to come up.
-    pub(crate) fn note_version(&mut self, peer: &NodeId, version: u16) {
+    pub(crate) fn set_peer_version(&mut self, peer: &NodeId, version: u16) {
         self.common.peers.versions.insert(peer.clone(), version);
         self.common.assume_watching(peer, version);
     }

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use crate::mutants::{Mutant, is};
 use crate::raft::segments::Segments;
 use crate::types::entry::OVERHEAD;
-use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, state_bytes, touch};
+use crate::types::{Entry, EntryId, Genesis, Index, Level, Payload, Term, prefetch, state_bytes};
 
 /// The capacity, in entries, that `decoded` keeps while it is empty. After a restart, the whole log is
 /// decoded.
@@ -164,7 +164,7 @@ impl Log {
         self.last = EntryId { index: last.next(), term: entry.term };
         self.entries.push(Stored { term: entry.term, bytes: entry.bytes });
         let payload = self.decoded.push_back_mut(entry.payload);
-        self.untaken_growth += payload.most_growth();
+        self.untaken_growth += payload.max_growth();
         self.assert_invariants();
         last.next()
     }
@@ -176,7 +176,7 @@ impl Log {
             if let Some(entry) = self.entries.pop() {
                 self.bytes -= entry.size();
             }
-            self.untaken_growth -= self.decoded.pop_back().map_or(0, |payload| payload.most_growth());
+            self.untaken_growth -= self.decoded.pop_back().map_or(0, |payload| payload.max_growth());
             self.last = self.find_last();
         }
         self.levels.retain(|(_, first)| *first <= index);
@@ -198,7 +198,7 @@ impl Log {
         let bytes: usize = (0..count).filter_map(|at| self.entries.get(at)).map(Stored::size).sum();
         self.bytes -= bytes;
         self.taken_bytes = self.taken_bytes.saturating_sub(bytes);
-        self.entries.release(count, |entries| touch(entries.iter().map(|entry| &entry.bytes)));
+        self.entries.release(count, |entries| prefetch(entries.iter().map(|entry| &entry.bytes)));
         self.base = EntryId { index: up_to, term };
         self.assert_invariants();
     }
@@ -238,7 +238,7 @@ impl Log {
             return None;
         }
         let payload = self.decoded.pop_front()?;
-        self.untaken_growth -= payload.most_growth();
+        self.untaken_growth -= payload.max_growth();
         if self.decoded.is_empty() && self.decoded.capacity() > MAX_IDLE_CAPACITY {
             self.decoded.shrink_to(MAX_IDLE_CAPACITY);
         }

@@ -71,7 +71,7 @@ pub(crate) use message::{DurableMessage, LeaderMessage, Outgoing, Received, Snap
 pub(crate) use progress::{Progress, Replication};
 pub(crate) use read_index::{READ_GATHERING, Requester};
 pub(crate) use reset_permission::is_reset_permission;
-pub(crate) use snapshot::{Base, CopyProgress, SnapshotMessage};
+pub(crate) use snapshot::{Base, ReceiverProgress, SnapshotMessage};
 pub(crate) use transfer::TransferError;
 
 /// The consensus part of one node.
@@ -219,12 +219,12 @@ impl Raft {
     }
 
     /// Stores the leader priority of a peer whose link is about to come up.
-    pub(crate) fn note_priority(&mut self, peer: &NodeId, priority: u8) {
+    pub(crate) fn set_peer_priority(&mut self, peer: &NodeId, priority: u8) {
         self.common.preference.priorities.insert(peer.clone(), priority);
     }
 
     /// Stores the address that a peer reports. Its link is about to come up.
-    pub(crate) fn note_address(&mut self, peer: &NodeId, address: Option<Address>) {
+    pub(crate) fn set_peer_address(&mut self, peer: &NodeId, address: Option<Address>) {
         match address {
             Some(address) => self.common.known.announced.insert(peer.clone(), address),
             None => self.common.known.announced.remove(peer),
@@ -237,7 +237,7 @@ impl Raft {
         self.common.peers.without_lease_reads.remove(peer);
         // The first report of a snapshot transfer comes seconds after the link to its receiver.
         if self.configuration().has_learners() && !self.configuration().counts(peer, incarnation) {
-            self.expect_copy();
+            self.expect_snapshot_transfer();
         }
         match &mut self.role {
             Role::Follower => {}
@@ -363,7 +363,7 @@ impl Raft {
     }
 
     /// Returns `true` if a proposal would be accepted now.
-    pub(crate) fn takes_proposals(&self) -> bool {
+    pub(crate) fn accepts_proposals(&self) -> bool {
         matches!(&self.role, Role::Leader(leader) if leader.accepts_proposals(&self.common))
     }
 
@@ -390,7 +390,7 @@ impl Raft {
     }
 
     /// Transfers leadership to the most up-to-date follower. Returns `true` if there is one.
-    pub(crate) fn hand_over(&mut self) -> bool {
+    pub(crate) fn transfer_leadership(&mut self) -> bool {
         match &mut self.role {
             Role::Leader(leader) => leader.hand_over(&mut self.common),
             Role::Follower | Role::Candidate(_) => false,
@@ -399,13 +399,13 @@ impl Raft {
 
     /// Transfers leadership to a member, or to the most up-to-date one. The requester sees the new leader
     /// itself; [`Raft::take_failed_transfers`] returns transfers that fail later.
-    pub(crate) fn hand_over_to(
+    pub(crate) fn transfer_leadership_to(
         &mut self,
         requester: Requester,
         to: Option<&NodeId>,
     ) -> Result<(), TransferError> {
         match &mut self.role {
-            Role::Leader(leader) => leader.hand_over_to(&mut self.common, requester, to),
+            Role::Leader(leader) => leader.transfer_leadership_to(&mut self.common, requester, to),
             Role::Follower | Role::Candidate(_) => Err(TransferError::NotLeader),
         }
     }
@@ -416,8 +416,8 @@ impl Raft {
     }
 
     /// Returns `true` if a leadership transfer is in progress.
-    pub(crate) fn is_handing_over(&self) -> bool {
-        matches!(&self.role, Role::Leader(leader) if leader.is_handing_over())
+    pub(crate) fn is_transferring_leadership(&self) -> bool {
+        matches!(&self.role, Role::Leader(leader) if leader.is_transferring_leadership())
     }
 
     /// Performs what the turn has made possible: stores writes, releases messages that waited for them,
@@ -585,7 +585,7 @@ impl Raft {
 
     /// Records that an entry was applied. `checkpoint` has the hash of the state if it is to be compared at
     /// this index.
-    pub(crate) fn note_applied(&mut self, checkpoint: Option<Checkpoint>) {
+    pub(crate) fn on_applied(&mut self, checkpoint: Option<Checkpoint>) {
         self.common.metrics.commits_applied += 1;
         if let Some(checkpoint) = checkpoint {
             self.common.checkpoints.record(checkpoint);

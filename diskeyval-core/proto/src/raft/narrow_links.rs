@@ -17,7 +17,7 @@ pub(super) const RECEIVING: u64 = u64::MAX;
 
 impl Raft {
     /// Counts bytes from a peer as contact, since they may delay its heartbeats or answers.
-    pub(crate) fn note_traffic(&mut self, from: &NodeId) {
+    pub(crate) fn record_traffic(&mut self, from: &NodeId) {
         let common = &mut self.common;
         let is_due = |contact: Option<Instant>| {
             let is_due = contact.is_some_and(|at| common.now.since(at) >= common.settings.heartbeat);

@@ -65,7 +65,7 @@ impl Leader {
         let Pacing { commits, until, .. } = &mut self.pacing;
         *commits = if common.now < *until { commits.saturating_add(1) } else { 1 };
         *until = common.now + PAUSE;
-        let mut halves = common.configuration().halves();
+        let mut halves = common.configuration().voter_sets();
         // If the own disk is the slowest one, or voters change, every follower counts.
         let is_paced = *commits >= BUSY_COMMITS && self.own_matched >= common.commit && common.is_voter();
         let first_half = halves.next();

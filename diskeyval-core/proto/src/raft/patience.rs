@@ -223,7 +223,7 @@ impl Raft {
         }
         if !self.common.patience.longest_silence.is_zero() {
             let silence = core::mem::take(&mut self.common.patience.longest_silence);
-            self.note_delay(silence);
+            self.record_delay(silence);
         }
         if self.common.patience.halves_at.is_some_and(|at| at <= now) {
             self.set_patience(self.common.patience.timeout / 2);
@@ -238,11 +238,11 @@ impl Raft {
         if is_noticeable && patience.max_timeout.is_some_and(|max_timeout| delay <= max_timeout) {
             patience.late_turns.record(delay, *now);
         }
-        self.note_delay(delay);
+        self.record_delay(delay);
     }
 
     /// Records that a snapshot transfer advances, or is about to begin.
-    pub(crate) fn expect_copy(&mut self) {
+    pub(crate) fn expect_snapshot_transfer(&mut self) {
         let Common { patience, now, settings, .. } = &mut self.common;
         patience.snapshot_transfer_until = *now + settings.election_timeout * SNAPSHOT_TRANSFER_TIMEOUTS;
     }
@@ -271,13 +271,13 @@ impl Raft {
             time_out_of_office.zip(patience.max_timeout).is_some_and(|(time, max)| time <= max);
         mutate!(was_false_alarm, FalseAlarmIsForgotten => false);
         if was_false_alarm {
-            self.note_delay(self.patience());
+            self.record_delay(self.patience());
         }
     }
 
     /// Raises the patience for a delay: a late turn, a silence, or the time that records have waited for the
     /// disk.
-    pub(crate) fn note_delay(&mut self, delay: Duration) {
+    pub(crate) fn record_delay(&mut self, delay: Duration) {
         let Some(max_timeout) = self.common.patience.max_timeout else { return };
         if delay > max_timeout {
             // An outage, not a delay.
@@ -319,7 +319,7 @@ impl Raft {
     }
 
     /// Describes the shortage of processor time, while turns keep coming late.
-    pub(crate) fn starvation(&self) -> Option<String> {
+    pub(crate) fn cpu_starvation(&self) -> Option<String> {
         let Patience { late_turns, timeout, .. } = &self.common.patience;
         late_turns.is_long(self.common.now).then(|| {
             format!(
@@ -332,7 +332,7 @@ impl Raft {
     }
 
     /// Describes a series of leaders that were lost to timeouts, while it lasts.
-    pub(crate) fn storm(&self) -> Option<String> {
+    pub(crate) fn election_storm(&self) -> Option<String> {
         let lost = &self.common.patience.lost_terms;
         lost.is_long(self.common.now).then(|| {
             format!("{} leaders in a row were lost to timeouts: check CPU, network and disks; `timeline` names the causes", lost.count)

@@ -1,29 +1,29 @@
 //! Computes what a majority has reached. A *half* is a set of voters that needs a majority of its own: there
 //! are two during joint consensus, and otherwise one.
 
-use crate::types::{Half, Incarnation, MAX_MEMBERS, NodeId};
+use crate::types::{Incarnation, MAX_MEMBERS, NodeId, VoterSet};
 
 /// Returns the highest value that a majority of each half has reached. In each half, only the values of its
 /// voters count.
 pub(crate) fn reached<'h, 'v, T: Ord + Copy>(
-    halves: impl Iterator<Item = Half<'h>>,
+    halves: impl Iterator<Item = VoterSet<'h>>,
     values: impl Iterator<Item = (&'v NodeId, Incarnation, T)> + Clone,
 ) -> Option<T> {
-    reached_by_each(halves, values, Half::quorum)
+    reached_by_each(halves, values, VoterSet::quorum)
 }
 
 /// Returns what would be reached if one voter fewer were enough. Only mutants use it.
 pub(crate) fn nearly_reached<'h, 'v, T: Ord + Copy>(
-    halves: impl Iterator<Item = Half<'h>>,
+    halves: impl Iterator<Item = VoterSet<'h>>,
     values: impl Iterator<Item = (&'v NodeId, Incarnation, T)> + Clone,
 ) -> Option<T> {
     reached_by_each(halves, values, |half| half.quorum() - usize::from(half.len() > 1))
 }
 
 fn reached_by_each<'h, 'v, T: Ord + Copy>(
-    halves: impl Iterator<Item = Half<'h>>,
+    halves: impl Iterator<Item = VoterSet<'h>>,
     values: impl Iterator<Item = (&'v NodeId, Incarnation, T)> + Clone,
-    quorum: fn(Half<'h>) -> usize,
+    quorum: fn(VoterSet<'h>) -> usize,
 ) -> Option<T> {
     let per_half = halves.map(|half| {
         let of_half = values.clone().filter(|(id, incarnation, _)| half.counts(id, *incarnation));

@@ -173,7 +173,7 @@ impl Leader {
 
     /// Returns the last round that a majority has confirmed.
     fn confirmed_round(&self, common: &Common) -> Option<u64> {
-        let halves = || common.configuration().halves();
+        let halves = || common.configuration().voter_sets();
         let own = core::iter::once((&common.id, common.incarnation, common.last_round));
         let rounds = self.map_followers(|progress| progress.confirmed_round).chain(own);
         let confirmed = reached(halves(), rounds.clone());
@@ -218,7 +218,7 @@ impl Leader {
     fn is_confirmed_by(&self, common: &Common, peer: &NodeId) -> bool {
         let asker = self.map_followers(|_| ()).filter(|(id, ..)| *id == peer);
         let pair = asker.chain([(&common.id, common.incarnation, ())]);
-        let halves = || common.configuration().halves();
+        let halves = || common.configuration().voter_sets();
         let is_majority = reached(halves(), pair.clone()).is_some();
         mutate!(is_majority, LearnersQuestionCounts => {
             is_majority || (common.configuration().has_learners() && nearly_reached(halves(), pair).is_some())

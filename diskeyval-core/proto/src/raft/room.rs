@@ -113,7 +113,7 @@ impl Leader {
 
 impl Raft {
     /// Records that the disk of a member is full, or has room again.
-    pub(crate) fn note_room(&mut self, peer: &NodeId, is_full: bool) {
+    pub(crate) fn set_peer_disk_full(&mut self, peer: &NodeId, is_full: bool) {
         if is_full && self.common.peers.links.contains_key(peer) {
             self.common.peers.full.insert(peer.clone());
         } else {

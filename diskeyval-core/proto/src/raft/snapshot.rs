@@ -40,7 +40,7 @@ pub(crate) enum SnapshotMessage {
 
 /// The progress of a snapshot transfer to a follower. One of the fields changes while it advances.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct CopyProgress {
+pub(crate) struct ReceiverProgress {
     /// The last entry that the follower has acknowledged.
     pub(crate) matched: Index,
     /// The bytes of the snapshot that the follower has received.
@@ -61,7 +61,7 @@ impl Raft {
     }
 
     /// Counts a snapshot of the own state that has become durable.
-    pub(crate) fn note_snapshot(&mut self) {
+    pub(crate) fn count_snapshot(&mut self) {
         self.common.metrics.snapshots_taken += 1;
     }
 
@@ -71,8 +71,8 @@ impl Raft {
     }
 
     /// Compacts the log up to an index.
-    pub(crate) fn release_log(&mut self, up_to: Index) {
-        self.common.release_log(up_to);
+    pub(crate) fn compact_log(&mut self, up_to: Index) {
+        self.common.compact_log(up_to);
     }
 
     /// Returns the followers that need a snapshot, and the last entry of the one that is being sent (zero:
@@ -93,7 +93,7 @@ impl Raft {
 
     /// Returns the followers in a snapshot transfer, and the learners that receive the log up to their
     /// admission.
-    pub(crate) fn copies(&self) -> impl Iterator<Item = (&NodeId, CopyProgress)> {
+    pub(crate) fn snapshot_transfers(&self) -> impl Iterator<Item = (&NodeId, ReceiverProgress)> {
         let configuration = self.configuration();
         let is_in_transfer = move |(id, progress): &(&NodeId, &Progress)| {
             matches!(progress.replication, Replication::Snapshot { .. })
@@ -102,7 +102,7 @@ impl Raft {
         };
         self.followers().filter(is_in_transfer).map(|(id, progress)| {
             let received = progress.received.map_or(0, |(_, bytes)| bytes);
-            (id, CopyProgress { matched: progress.matched, received, reports: progress.reports })
+            (id, ReceiverProgress { matched: progress.matched, received, reports: progress.reports })
         })
     }
 
@@ -112,9 +112,9 @@ impl Raft {
     }
 
     /// Sets the snapshot that is being sent to a follower. Zero means that the previous one is of no use.
-    pub(crate) fn snapshot_begins(&mut self, peer: &NodeId, last: EntryId) {
+    pub(crate) fn set_snapshot_in_transfer(&mut self, peer: &NodeId, last: EntryId) {
         if let Role::Leader(leader) = &mut self.role {
-            leader.snapshot_begins(peer, last);
+            leader.set_snapshot_in_transfer(peer, last);
         }
     }
 
@@ -145,7 +145,7 @@ impl Raft {
 
     /// Acknowledges and commits the log up to the last entry of a leader's snapshot, if the snapshot contains
     /// nothing new. Returns `true` in that case, and the snapshot need not be installed.
-    pub(crate) fn has_all_of(&mut self, last: EntryId) -> bool {
+    pub(crate) fn skip_snapshot_if_held(&mut self, last: EntryId) -> bool {
         let common = &mut self.common;
         let has_all = last.index <= common.commit || common.log.holds(last);
         mutate!(has_all, OlderSnapshotTaken => false);

@@ -36,7 +36,7 @@ fn leader_within(limits: Limits) -> Raft {
     settle(&mut raft);
     deliver(&mut raft, "b", DurableMessage::Appended { term: Term(1), matched: Index(1) });
     settle(&mut raft);
-    assert!(raft.is_leader() && raft.takes_proposals());
+    assert!(raft.is_leader() && raft.accepts_proposals());
     raft
 }
 
@@ -360,7 +360,7 @@ fn a_follower_that_lost_acknowledged_entries_does_not_count() {
     // That process may have been a clone. The next one has to have the same entries.
     for has_entries in [false, true] {
         raft.link_down(&id("b"));
-        raft.note_new_process(&id("b"));
+        raft.on_peer_restarted(&id("b"));
         raft.link_up(&id("b"), Incarnation(2));
         let reply = if has_entries {
             DurableMessage::Appended { term: Term(1), matched: index }
@@ -427,7 +427,7 @@ fn a_round_must_be_confirmed_on_the_link_that_it_was_sent_on() {
 #[test]
 fn a_follower_that_differs_from_an_agreeing_majority_halts() {
     let mut raft = leader();
-    raft.note_applied(Some(Checkpoint { at: Index(1024), hash: 1 }));
+    raft.on_applied(Some(Checkpoint { at: Index(1024), hash: 1 }));
     let heartbeat = |agreed| message::Heartbeat {
         term: Term(2),
         configuration: EntryId::new(1, 1),

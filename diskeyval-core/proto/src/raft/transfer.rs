@@ -117,7 +117,7 @@ impl Preference {
 }
 
 impl Leader {
-    pub(super) fn is_handing_over(&self) -> bool {
+    pub(super) fn is_transferring_leadership(&self) -> bool {
         self.transfer.is_some()
     }
 
@@ -137,7 +137,7 @@ impl Leader {
 
     /// Transfers leadership to a member, or to the most up-to-date one. There is no answer on success: the
     /// requester sees the new leader.
-    pub(super) fn hand_over_to(
+    pub(super) fn transfer_leadership_to(
         &mut self,
         common: &mut Common,
         requester: Requester,
@@ -281,7 +281,7 @@ impl Raft {
     }
 
     /// Ignores the priority of a member until this time.
-    pub(crate) fn pass_over(&mut self, id: &NodeId, until: Instant) {
+    pub(crate) fn ignore_priority_until(&mut self, id: &NodeId, until: Instant) {
         let Common { preference, now, .. } = &mut self.common;
         preference.passed_over.insert(id.clone(), until);
         preference.passed_over.retain(|_, until| *now < *until);

@@ -93,10 +93,12 @@ impl PendingRequests {
         &mut self,
         seq: u64,
         refusal: &Refusal,
-        is_meant: impl Fn(&PendingWrite) -> bool,
+        name_means_cluster: impl Fn(&PendingWrite) -> bool,
     ) {
         let mut waiting: Vec<u64> = self.to_send.after(seq).collect();
-        waiting.retain(|seq| self.pending(*seq).is_some_and(|write| !write.in_doubt && is_meant(write)));
+        waiting.retain(|seq| {
+            self.pending(*seq).is_some_and(|write| !write.in_doubt && name_means_cluster(write))
+        });
         for seq in waiting {
             self.end_write(seq, Err(refusal.clone().into()));
         }

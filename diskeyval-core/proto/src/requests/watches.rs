@@ -262,7 +262,7 @@ mod tests {
     fn each_answer_has_a_bounded_size_and_whole_batches_after_its_own_position() {
         let mut watches = Watches::new(usize::MAX);
         for (revision, keys) in (1..).zip([&["k", "k2"][..], &["other"], &["k"], &["k"]]) {
-            watches.history.go_on_to(Index(revision));
+            watches.history.begin_entry(Index(revision));
             for key in keys {
                 let value = Some(alloc::vec![0; 200 << 10].into());
                 watches.history.push(Update::new((*key).into(), value, revision, None, Cause::Set));

@@ -45,9 +45,9 @@ impl Allowance {
 
     /// Encodes the next bytes of a state, and charges them and their keys to the allowance.
     pub(crate) fn encode(&mut self, encoder: &mut Encoder, max_bytes: usize) -> Result<Bytes, Corrupted> {
-        let pairs_before = encoder.pairs_made();
+        let pairs_before = encoder.pairs_encoded();
         let bytes = encoder.next(max_bytes)?;
-        self.spend(bytes.len() + (encoder.pairs_made() - pairs_before) * state_bytes::OVERHEAD);
+        self.spend(bytes.len() + (encoder.pairs_encoded() - pairs_before) * state_bytes::OVERHEAD);
         Ok(bytes)
     }
 

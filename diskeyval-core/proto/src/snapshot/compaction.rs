@@ -242,7 +242,7 @@ impl Compaction {
 
     /// Abandons the snapshot in progress and begins a pause, if the disk had no room for it. Returns `true` in that
     /// case.
-    pub(super) fn had_no_room(&mut self, now: Instant, raft: &Raft) -> bool {
+    pub(super) fn abandon_if_no_room(&mut self, now: Instant, raft: &Raft) -> bool {
         let last = self.writing.as_ref().map(|writing| writing.encoder.last()).or(self.written);
         // The same state may be written again to replace a corrupted file.
         let durable = raft.store().durable_snapshot().index;
@@ -300,7 +300,7 @@ impl Compaction {
         }
         self.durable = durable;
         self.written.take_if(|written| written.index <= durable.index);
-        raft.note_snapshot();
+        raft.count_snapshot();
         let last = durable.index.min(kv.applied());
         let replicated = self.replicated.take().unwrap_or_default().min(last);
         self.release_to =
@@ -326,12 +326,12 @@ impl Compaction {
     }
 
     /// Compacts the log towards `up_to`, by at most [`MAX_RELEASED_PER_TURN`] entries.
-    pub(super) fn release_log(&mut self, up_to: Index, raft: &mut Raft) {
+    pub(super) fn compact_log(&mut self, up_to: Index, raft: &mut Raft) {
         self.is_held_for_follower = up_to < self.release_to;
         let base = raft.log().base().index;
         let step = up_to.min(Index(base.0 + MAX_RELEASED_PER_TURN));
         if step > base {
-            raft.release_log(step);
+            raft.compact_log(step);
         }
         self.is_releasing = up_to > step && raft.log().base().index == step;
     }

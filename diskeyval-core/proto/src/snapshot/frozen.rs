@@ -19,7 +19,7 @@ pub(crate) struct Frozen {
     /// The last entry of the state that was frozen last. It stays when that state is dropped.
     last: EntryId,
     /// An observer is receiving a snapshot. Set by `engine/observer/feeds.rs`.
-    pub(crate) has_feeds: bool,
+    pub(crate) has_observer_transfers: bool,
     /// Writes have filled the log, so that the entries after a frozen state were released. Cleared when no transfer is
     /// left.
     pub(super) has_lost_log: bool,
@@ -56,7 +56,7 @@ impl Frozen {
     /// Drops the state once it is of no use to a new receiver, or no receiver is left.
     #[inline]
     pub(super) fn drop_if_unusable(&mut self, raft: &Raft, has_transfers: bool) {
-        if has_transfers || self.has_feeds {
+        if has_transfers || self.has_observer_transfers {
             self.drop_if_log_is_gone(raft);
         } else if self.state.is_some() || self.has_lost_log {
             self.drop_state();

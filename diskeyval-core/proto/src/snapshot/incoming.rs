@@ -42,7 +42,7 @@ pub(super) fn receive_chunk(
     chunk: &SnapshotChunk,
     raft: &mut Raft,
 ) -> Result<Option<Snapshot>, CloseReason> {
-    if raft.has_all_of(chunk.last) {
+    if raft.skip_snapshot_if_held(chunk.last) {
         return Ok(None);
     }
     if let Some(other) = incoming

@@ -155,7 +155,7 @@ impl Transfers {
         self.outgoing.retain(|peer, outgoing| {
             let is_outdated = frozen.is_outdated(outgoing.encoder.last());
             if is_outdated {
-                raft.snapshot_begins(peer, EntryId::default());
+                raft.set_snapshot_in_transfer(peer, EntryId::default());
             }
             !is_outdated
         });
@@ -210,13 +210,13 @@ impl Transfers {
             outgoing.is_asking_offset = true;
             outgoing.sent_chunks = 0;
             outgoing.last_answer = now;
-            raft.snapshot_begins(peer, outgoing.encoder.last());
+            raft.set_snapshot_in_transfer(peer, outgoing.encoder.last());
             raft.send_chunk(peer, outgoing.chunk(outgoing.acked_bytes, false, Bytes::new()));
             return;
         }
         self.outgoing.remove(peer);
         let Some(snapshot) = frozen.share(raft, kv) else { return };
-        raft.snapshot_begins(peer, snapshot.last);
+        raft.set_snapshot_in_transfer(peer, snapshot.last);
         let outgoing = Outgoing {
             incarnation,
             term: raft.term(),
@@ -255,7 +255,7 @@ impl Transfers {
         } else if outgoing.transfer_id == transfer_id {
             // The follower has another snapshot, or has lost this one. The transfer starts again.
             self.outgoing.remove(from);
-            raft.snapshot_begins(from, EntryId::default());
+            raft.set_snapshot_in_transfer(from, EntryId::default());
         }
     }
 }

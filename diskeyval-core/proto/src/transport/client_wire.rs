@@ -59,7 +59,7 @@ pub(crate) const MOST_LOOKED_UP_BYTES: usize = 1 << 20;
 
 /// The most first pages, and the most next pages, that one client can wait for. All may be found in one turn, and a next page
 /// cannot be refused once it is found.
-pub(crate) const MOST_PAGES: [usize; 2] = [256, 16];
+pub(crate) const MAX_PAGES_BY_STAGE: [usize; 2] = [256, 16];
 
 /// A message. Those of the client come first, then those of the node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -33,7 +33,7 @@ impl Transport {
             _ if self.original().is_some() => self.shut(conn, CloseReason::NotServing, true),
             Authenticity::Original => return false,
             Authenticity::Unknown => self.shut(conn, CloseReason::Replaced, true),
-            Authenticity::Copy(original) => {
+            Authenticity::Cloned(original) => {
                 if let Some(link) = self.links.get_mut(&conn) {
                     wire::write_goodbye(&mut link.out, &alloc::format!("{COPY_OF}{original}"));
                 }
@@ -47,7 +47,7 @@ impl Transport {
     pub(super) fn note_original(&mut self, goodbye: &str) {
         let original = goodbye.strip_prefix(COPY_OF).and_then(|address| address.parse().ok());
         if let Some((replicas, original)) = self.replicas.as_mut().zip(original) {
-            replicas.note_copy(self.hello.boot, original);
+            replicas.record_clone(self.hello.boot, original);
         }
     }
 
@@ -59,7 +59,7 @@ impl Transport {
     /// Closes all links if this process turns out to be a copy.
     pub(super) fn check_own_process(&mut self) {
         let Hello { incarnation, boot, cluster: Some(_), .. } = self.hello else { return };
-        if let Authenticity::Copy(_) = self.check_process(&self.hello.node.clone(), incarnation, boot) {
+        if let Authenticity::Cloned(_) = self.check_process(&self.hello.node.clone(), incarnation, boot) {
             let links: Vec<ConnId> = self.peers.values().filter_map(|peer| peer.link).collect();
             links.into_iter().for_each(|conn| self.shut(conn, CloseReason::NotServing, true));
         }

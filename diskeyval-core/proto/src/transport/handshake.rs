@@ -228,7 +228,7 @@ impl Transport {
         let other =
             self.partner_of(&who).filter(|it| it.boot != partner.boot).map(|it| (it.incarnation, it.boot));
         let leads_to_copy = other.is_some_and(|(incarnation, boot)| {
-            matches!(self.check_process(&who, incarnation, boot), Authenticity::Copy(_))
+            matches!(self.check_process(&who, incarnation, boot), Authenticity::Cloned(_))
         });
         if let Some((former, old)) = former.and_then(|former| Some((former, self.links.get(&former)?))) {
             let holder = old.partner().unwrap_or(&partner);
@@ -237,7 +237,7 @@ impl Transport {
             let members = self.members.latest.as_ref().map(|(_, members)| members);
             mutate!(members, AppliedMembersRank => self.members.applied.as_ref().map(|(_, members)| members));
             let rank = |process: &Partner| {
-                let is_seated = |members: &Membership| members.names(&who, process.incarnation);
+                let is_seated = |members: &Membership| members.admits(&who, process.incarnation);
                 (members.is_some_and(is_seated), process.named)
             };
             // Followers only ping each other. If this node leads, or may have to elect a leader, it needs to know sooner.

@@ -62,15 +62,15 @@ impl Transport {
         }
     }
 
-    /// Returns `true` if the name may mean this cluster ([`Replicas::is_meant`]).
-    pub(crate) fn is_meant(&self, cluster: ClusterId) -> bool {
+    /// Returns `true` if the name may mean this cluster ([`Replicas::name_means_cluster`]).
+    pub(crate) fn name_means_cluster(&self, cluster: ClusterId) -> bool {
         // The last answers of this node and of its members may be from before their admission.
         let is_own = |one: &Replica| {
             self.hello.cluster == Some(cluster)
-                && (one.said.boot == self.hello.boot || self.boot_of(&one.id) == Some(one.said.boot))
+                && (one.probe.boot == self.hello.boot || self.boot_of(&one.id) == Some(one.probe.boot))
         };
-        let belongs = |one: &Replica| one.said.cluster() == Some(cluster) || is_own(one);
-        self.replicas().is_none_or(|replicas| replicas.is_meant(&self.hello.cluster_name, belongs))
+        let belongs = |one: &Replica| one.probe.cluster() == Some(cluster) || is_own(one);
+        self.replicas().is_none_or(|replicas| replicas.name_means_cluster(&self.hello.cluster_name, belongs))
     }
 
     /// Returns the other replicas that have answered as members of a cluster with the name and the storage of this node.
@@ -79,9 +79,9 @@ impl Transport {
         let answered = self.replicas().into_iter().flat_map(Replicas::answered);
         answered
             .filter(move |(_, one)| {
-                one.id != *node && one.said.cluster_name == *cluster_name && one.said.storage == *storage
+                one.id != *node && one.probe.cluster_name == *cluster_name && one.probe.storage == *storage
             })
-            .filter_map(|(address, one)| Some((address, one, one.said.cluster()?)))
+            .filter_map(|(address, one)| Some((address, one, one.probe.cluster()?)))
     }
 
     pub(crate) fn set_outside(&mut self, is_outside: bool) {
@@ -100,7 +100,7 @@ impl Transport {
     }
 
     pub(crate) fn is_own_cluster_meant(&self) -> bool {
-        self.hello.cluster.is_some_and(|cluster| self.is_meant(cluster))
+        self.hello.cluster.is_some_and(|cluster| self.name_means_cluster(cluster))
     }
 
     /// Returns `true` if a member is linked, and its address is known.
@@ -158,7 +158,7 @@ impl Transport {
             true => self.hello.address.is_none().then_some(self.hello.boot),
             false => self.boot_of(id).filter(|_| self.address_of(id).is_none()),
         };
-        let is_it = |replica: &Replica| replica.id == *id && Some(replica.said.boot) == boot;
+        let is_it = |replica: &Replica| replica.id == *id && Some(replica.probe.boot) == boot;
         self.replicas()?.preferred().find(|(_, replica)| is_it(replica)).map(|(address, _)| address)
     }
 
@@ -186,12 +186,12 @@ impl Transport {
         };
         // A recovery gives a running process another cluster.
         let is_outdated = |replica: &Replica| {
-            replica.said.cluster().zip(self.hello.cluster).is_some_and(|(said, own)| said != own)
+            replica.probe.cluster().zip(self.hello.cluster).is_some_and(|(said, own)| said != own)
         };
         let is_known = |replica: &Replica| match replica.id == self.hello.node {
             _ if is_outdated(replica) => false,
-            true => replica.said.boot == self.hello.boot && self.hello.cluster.is_some(),
-            false => self.boot_of(&replica.id) == Some(replica.said.boot) && is_member(&replica.id),
+            true => replica.probe.boot == self.hello.boot && self.hello.cluster.is_some(),
+            false => self.boot_of(&replica.id) == Some(replica.probe.boot) && is_member(&replica.id),
         };
         let dials = replicas.begin_probes(self.now, (self.hello.boot, &mut next_dial), is_known);
         let within = self.timeouts.rpc;
@@ -271,7 +271,7 @@ impl Transport {
     pub(super) fn answer_probe(&mut self, conn: ConnId, from: &NodeId, said: Probe) {
         // An earlier release admits any replica that answers. So one that ends answers only a successor that it has not found yet.
         let is_found = |replicas: &Replicas| {
-            said.cluster().is_some() || replicas.answered().any(|(_, one)| one.said.boot == said.boot)
+            said.cluster().is_some() || replicas.answered().any(|(_, one)| one.probe.boot == said.boot)
         };
         if self.replicas().is_some_and(|replicas| {
             replicas.placement.is_ending && (self.is_linked(from) || is_found(replicas))
@@ -281,7 +281,7 @@ impl Transport {
         }
         self.note_data(from, &said, None);
         if let (Some(replicas), Some(cluster)) = (&mut self.replicas, said.cluster()) {
-            replicas.was_probed_by_member(from, cluster, self.now);
+            replicas.on_probe_from_member(from, cluster, self.now);
         }
         let has_precedence = *from < self.hello.node || said.state != ReplicaState::Blank;
         let is_rival = has_precedence && said.cluster_name == self.hello.cluster_name;

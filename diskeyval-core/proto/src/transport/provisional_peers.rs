@@ -78,7 +78,7 @@ impl Transport {
             replicas.members = members.members().filter_map(|seat| seat.address.clone()).collect();
         }
         self.members.latest = Some((by, members.clone()));
-        if members.names(&self.hello.node, self.hello.incarnation) {
+        if members.admits(&self.hello.node, self.hello.incarnation) {
             self.hello.named = Some(by.index);
         }
         let applied = self.members.applied.as_ref().map(|(_, members)| members);
@@ -163,9 +163,9 @@ impl Transport {
             && self.hello.cluster.is_none()
             && hello.configuration != EntryId::default()
         {
-            let is_meant = hello.cluster.is_none_or(|cluster| self.is_meant(cluster));
-            mutate!(is_meant, JoinsUnlistedCluster => true);
-            if is_meant { Ok(()) } else { Err(CloseReason::Starting) }
+            let name_means_cluster = hello.cluster.is_none_or(|cluster| self.name_means_cluster(cluster));
+            mutate!(name_means_cluster, JoinsUnlistedCluster => true);
+            if name_means_cluster { Ok(()) } else { Err(CloseReason::Starting) }
         } else if hello.cluster.is_none() {
             Err(CloseReason::NotAMember)
         } else if place(hello.configuration) > place(self.hello.configuration) || is_expected {

@@ -67,11 +67,11 @@ fn copy<const N: usize>(parts: &[&[u8]], len: usize) -> Bytes {
 }
 
 /// How many byte strings are touched at once: about as many as a processor can wait for.
-pub const TOUCHED: usize = 16;
+pub const PREFETCH_BATCH: usize = 16;
 
 /// Reads the first byte of each. What is about to be freed one after the other is then already in the cache, with its
 /// reference count, and the processor has waited for all of it at the same time.
-pub(crate) fn touch<'b>(bytes: impl Iterator<Item = &'b Bytes>) {
+pub(crate) fn prefetch<'b>(bytes: impl Iterator<Item = &'b Bytes>) {
     black_box(bytes.fold(0, |sum, bytes| sum ^ bytes.first().unwrap_or(&0)));
 }
 

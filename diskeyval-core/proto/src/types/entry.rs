@@ -107,7 +107,7 @@ impl Content {
     }
 
     /// Returns the most by which the write can grow any state, in the bytes that count for the quota.
-    pub(crate) fn most_growth(&self) -> usize {
+    pub(crate) fn max_growth(&self) -> usize {
         match self {
             Content::Command(Command::Set { key, value } | Command::CompareAndSet { key, value, .. }) => {
                 state_bytes::of_pair(key.len(), value.len())
@@ -161,8 +161,8 @@ impl Payload {
     }
 
     /// Returns the most by which the entry can grow the state.
-    pub(crate) fn most_growth(&self) -> usize {
-        if let Payload::Write(write) = self { write.content.most_growth() } else { 0 }
+    pub(crate) fn max_growth(&self) -> usize {
+        if let Payload::Write(write) = self { write.content.max_growth() } else { 0 }
     }
 
     /// Returns `true` if the entry changes the store. The others are those of the protocol itself.

@@ -99,7 +99,7 @@ impl Membership {
     }
 
     /// Returns `true` if this incarnation is admitted, as a voter or learner.
-    pub(crate) fn names(&self, id: &NodeId, incarnation: Incarnation) -> bool {
+    pub(crate) fn admits(&self, id: &NodeId, incarnation: Incarnation) -> bool {
         self.member(id).is_some_and(|seat| seat.bound == Some(incarnation))
     }
 
@@ -132,19 +132,19 @@ pub(crate) enum Configuration<'c> {
 
 /// A set of voters that needs a majority of its own.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Half<'c> {
+pub(crate) enum VoterSet<'c> {
     /// The initial members, before the bootstrap. Any incarnation counts.
     Names(&'c [NodeId]),
     /// The old or the new voters of a bootstrapped cluster.
     Seats(&'c [Seat]),
 }
 
-impl<'c> Half<'c> {
+impl<'c> VoterSet<'c> {
     /// Returns the number of voters, including empty seats.
     pub(crate) fn len(self) -> usize {
         match self {
-            Half::Names(names) => names.len(),
-            Half::Seats(seats) => seats.len(),
+            VoterSet::Names(names) => names.len(),
+            VoterSet::Seats(seats) => seats.len(),
         }
     }
 
@@ -157,8 +157,8 @@ impl<'c> Half<'c> {
 
     fn names(self) -> impl Iterator<Item = &'c NodeId> {
         let (names, seats): (&[NodeId], &[Seat]) = match self {
-            Half::Names(names) => (names, &[]),
-            Half::Seats(seats) => (&[], seats),
+            VoterSet::Names(names) => (names, &[]),
+            VoterSet::Seats(seats) => (&[], seats),
         };
         names.iter().chain(seats.iter().map(|seat| &seat.id))
     }
@@ -167,8 +167,8 @@ impl<'c> Half<'c> {
     #[inline]
     pub(crate) fn counts(self, id: &NodeId, incarnation: Incarnation) -> bool {
         match self {
-            Half::Names(names) => names.contains(id),
-            Half::Seats(seats) => seats.iter().find(|seat| seat.id == *id).is_some_and(|seat| {
+            VoterSet::Names(names) => names.contains(id),
+            VoterSet::Seats(seats) => seats.iter().find(|seat| seat.id == *id).is_some_and(|seat| {
                 let counts = seat.bound == Some(incarnation);
                 mutate!(counts, AnotherLifeCounts => seat.bound.is_some());
                 mutate!(counts, EmptySeatCounts => counts || seat.bound.is_none());
@@ -180,13 +180,13 @@ impl<'c> Half<'c> {
 
 impl<'c> Configuration<'c> {
     /// Returns the sets of voters that each need a majority: two during a change, otherwise one.
-    pub(crate) fn halves(self) -> impl Iterator<Item = Half<'c>> + Clone {
+    pub(crate) fn voter_sets(self) -> impl Iterator<Item = VoterSet<'c>> + Clone {
         let (first, second) = match self {
-            Configuration::ByName(names) => (Half::Names(names), None),
+            Configuration::ByName(names) => (VoterSet::Names(names), None),
             Configuration::Seats(_, members) => {
                 let is_joint = members.is_joint();
                 mutate!(is_joint, JointAsksOneHalf => false);
-                (Half::Seats(&members.seats), is_joint.then_some(Half::Seats(&members.outgoing)))
+                (VoterSet::Seats(&members.seats), is_joint.then_some(VoterSet::Seats(&members.outgoing)))
             }
         };
         core::iter::once(first).chain(second)
@@ -204,13 +204,13 @@ impl<'c> Configuration<'c> {
     /// Returns `true` if the given voters, with `extra` more in each set, are a majority of every set.
     pub(crate) fn is_majority(self, extra: usize, is_among: impl Fn(&NodeId) -> bool) -> bool {
         let has_majority =
-            |half: Half<'_>| half.names().filter(|id| is_among(id)).count() + extra >= half.quorum();
-        self.halves().all(has_majority)
+            |half: VoterSet<'_>| half.names().filter(|id| is_among(id)).count() + extra >= half.quorum();
+        self.voter_sets().all(has_majority)
     }
 
     /// Returns `true` if votes and acknowledgements of this incarnation count.
     pub(crate) fn counts(self, id: &NodeId, incarnation: Incarnation) -> bool {
-        self.halves().any(|half| half.counts(id, incarnation))
+        self.voter_sets().any(|half| half.counts(id, incarnation))
     }
 
     /// Returns `true` if this is the id of a member, whatever its role and incarnation.
@@ -231,9 +231,9 @@ impl<'c> Configuration<'c> {
 
     /// Returns the ids of the voters, each once.
     pub(crate) fn names(self) -> impl Iterator<Item = &'c NodeId> {
-        let mut halves = self.halves();
-        let first = halves.next().into_iter().flat_map(Half::names);
-        let second = halves.next().into_iter().flat_map(Half::names);
+        let mut sets = self.voter_sets();
+        let first = sets.next().into_iter().flat_map(VoterSet::names);
+        let second = sets.next().into_iter().flat_map(VoterSet::names);
         let is_not_in_first = move |id: &&NodeId| match self {
             Configuration::Seats(_, members) => members.seat(id).is_none(),
             Configuration::ByName(_) => true,
@@ -258,7 +258,7 @@ mod tests {
     }
 
     fn quorum_of(configuration: Configuration<'_>) -> usize {
-        configuration.halves().next().expect("there is one").quorum()
+        configuration.voter_sets().next().expect("there is one").quorum()
     }
 
     /// Half of an even number is no majority.

@@ -4,7 +4,7 @@ use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::vec::Vec;
 
-use diskeyval_proto::internal::{TOUCHED, ViewExt};
+use diskeyval_proto::internal::{PREFETCH_BATCH, ViewExt};
 use diskeyval_proto::{BatchResult, Error, Instant, Read, View};
 
 use super::callers::log_flush;
@@ -151,8 +151,8 @@ impl Server {
             return ids.into_iter().for_each(|id| self.start_job(id, &view));
         }
         let (mut shared, mut first, mut last) = (Groups::default(), Vec::new(), Vec::new());
-        for ids in ids.chunks(TOUCHED) {
-            view.touch(ids.iter().filter_map(|id| self.connections.get(id)?.next_key()));
+        for ids in ids.chunks(PREFETCH_BATCH) {
+            view.prefetch(ids.iter().filter_map(|id| self.connections.get(id)?.next_key()));
             for id in ids {
                 let commits_alone =
                     self.connections.get(id).is_some_and(|connection| connection.retries.commits_alone);

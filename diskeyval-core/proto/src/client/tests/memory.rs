@@ -77,7 +77,7 @@ fn a_client_with_many_large_batches_goes_on_within_the_room_for_results() {
     for _ in 0..12 {
         tickets.push(cluster.ask(batch()));
         cluster.run(Duration::from_millis(30));
-        most = most.max(cluster.world.nodes[0].engine.as_ref().expect("it runs").results_of_clients());
+        most = most.max(cluster.world.nodes[0].engine.as_ref().expect("it runs").client_result_bytes());
     }
     assert!((64 * KIB..100 * KIB).contains(&most), "{most} bytes of results");
     for ticket in tickets {

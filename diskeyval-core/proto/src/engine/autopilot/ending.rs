@@ -11,7 +11,9 @@ use super::{Autopilot, is_temporary};
 use crate::engine::observer::Observer;
 use crate::engine::own::{Ending, Phase};
 use crate::engine::parts::{Belonging, Facts, InLog, Parts};
-use crate::fleet::handover::{CatchUps, Departure, Handover, Notice, Sighting, Situation, Step, Voters};
+use crate::fleet::handover::{
+    CatchUps, Departure, Handover, Notice, ProgressSample, Situation, Step, Voters,
+};
 use crate::io::Answer;
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::Service;
@@ -185,12 +187,12 @@ impl Autopilot {
                 Step::Notify => {
                     let peers: Vec<NodeId> = node.transport.peers().map(|peer| peer.id.clone()).collect();
                     for peer in &peers {
-                        self.tell_handover(node, peer);
+                        self.send_handover_notice(node, peer);
                     }
                 }
-                Step::Stay(why) => node.decide(why.into()),
+                Step::Stay(why) => node.report_decision(why.into()),
                 Step::Stop(why) => {
-                    node.decide(why.into());
+                    node.report_decision(why.into());
                     return true;
                 }
             }
@@ -208,7 +210,7 @@ impl Autopilot {
     }
 
     /// Sends the notice of this node to a member, if it is ending.
-    pub(in crate::engine) fn tell_handover(&self, node: &mut Parts<'_>, peer: &NodeId) {
+    pub(in crate::engine) fn send_handover_notice(&self, node: &mut Parts<'_>, peer: &NodeId) {
         // The notice outlasts the handover: a leader may admit a replica that is writing its last entries, and must not promote it.
         let is_stopping = matches!(node.phase, Phase::Stopping { .. }) && self.discovery.is_some();
         let notice = match self.notice_of(node.facts(), &node.own.id) {
@@ -227,7 +229,7 @@ impl Autopilot {
     }
 
     /// Records the notice of a peer that stops or leaves.
-    pub(in crate::engine) fn peer_is_ending(&mut self, node: &mut Parts<'_>, peer: &NodeId, leaves: bool) {
+    pub(in crate::engine) fn on_peer_ending(&mut self, node: &mut Parts<'_>, peer: &NodeId, leaves: bool) {
         let departure = if leaves { Departure::Leave } else { Departure::End };
         self.departures.entry(peer.clone()).or_insert(Notice {
             departure,
@@ -254,7 +256,7 @@ impl Autopilot {
     }
 
     /// Records a peer's report that it has waited too long for a successor, or will soon be killed.
-    pub(in crate::engine) fn peer_is_overdue(&mut self, peer: &NodeId) {
+    pub(in crate::engine) fn on_peer_overdue(&mut self, peer: &NodeId) {
         if let Some(notice) = self.departures.get_mut(peer) {
             notice.is_overdue = true;
         }
@@ -262,11 +264,11 @@ impl Autopilot {
 
     /// Handles `Service::Progress`. From the leader, it prolongs this node's handover. From a follower, it
     /// reports that the follower stores a snapshot.
-    pub(in crate::engine) fn note_progress(&mut self, node: &mut Parts<'_>, from: &NodeId) {
+    pub(in crate::engine) fn on_progress(&mut self, node: &mut Parts<'_>, from: &NodeId) {
         if node.raft.leader() != Some(from) {
-            node.raft.note_report(from);
+            node.raft.record_snapshot_report(from);
         } else if let Phase::HandingOver(ending) = node.phase {
-            ending.handover.note_progress(node.now);
+            ending.handover.record_progress(node.now);
         }
     }
 
@@ -299,7 +301,11 @@ impl Autopilot {
             let stored = (progress.matched, progress.received.map_or(0, |(_, bytes)| bytes));
             Some((
                 seat.id.clone(),
-                Sighting { is_ready: node.raft.is_ready_to_vote(seat), stored, reports: progress.reports },
+                ProgressSample {
+                    is_ready: node.raft.is_ready_to_vote(seat),
+                    stored,
+                    reports: progress.reports,
+                },
             ))
         };
         let sightings = members.members().filter_map(sighting).collect();
@@ -307,7 +313,7 @@ impl Autopilot {
         let has_progressed =
             self.catch_ups.advance(sightings, last, node.now, node.settings.election_timeout);
         if has_progressed {
-            self.note_progress(node, &node.own.id);
+            self.on_progress(node, &node.own.id);
             for id in self.departures.keys() {
                 node.transport.send_service(id, Service::Progress, &[]);
             }

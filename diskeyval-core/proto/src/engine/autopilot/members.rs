@@ -67,7 +67,7 @@ impl Autopilot {
         let members = node.raft.members_to_change()?.clone();
         for seat in members.members() {
             if let Some(address) = node.transport.probed_address(&seat.id) {
-                node.raft.note_probed_address(&seat.id, address);
+                node.raft.set_probed_address(&seat.id, address);
             }
         }
         self.update_liveness(node, &members);
@@ -76,7 +76,7 @@ impl Autopilot {
             let give_up_at = node.now + node.raft.patience();
             if node.raft.change_members(OWN_CHANGE, change, give_up_at).is_ok() {
                 node.raft.keep_as_learners(demoted);
-                node.decide(decision);
+                node.report_decision(decision);
             }
             return None;
         }
@@ -106,7 +106,7 @@ impl Autopilot {
             newcomers: self.newcomers(node, members),
             promotes: discovery.is_some(),
             proven_after: replace_after,
-            is_newly_led: node.now.since(self.observations.began_at) < node.raft.patience(),
+            has_new_leader: node.now.since(self.observations.began_at) < node.raft.patience(),
             is_calm: node.now.since(self.observations.membership_since) >= replace_after,
         }
     }
@@ -200,9 +200,9 @@ impl Autopilot {
         let departure = notice.map(|notice| notice.departure);
         let is_overdue = notice.is_some_and(|notice| notice.is_overdue);
         // A replica of a release before `Service::Overdue` would lose its leases with its learner slot.
-        let keeps_place = (1..Service::Overdue.version()).contains(&node.transport.version_of(&id));
+        let must_stay_member = (1..Service::Overdue.version()).contains(&node.transport.version_of(&id));
         // Such a replica announces `End` only if its directory is persistent. Otherwise it leaves.
-        if keeps_place && departure == Some(Departure::End) {
+        if must_stay_member && departure == Some(Departure::End) {
             profile.is_temporary = false;
         }
         let keeps_vote = notice.is_some_and(|notice| {
@@ -224,7 +224,7 @@ impl Autopilot {
             departure,
             keeps_vote,
             is_overdue,
-            keeps_place,
+            must_stay_member,
             is_absent,
             priority,
             profile,

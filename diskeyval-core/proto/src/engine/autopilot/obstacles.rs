@@ -102,7 +102,7 @@ impl Autopilot {
             Err(why) => format!("{address}: {why}"),
         };
         let own = node.transport.own_probe();
-        let other = replicas.answered().find(|(_, replica)| replica.said.is_of_another_cluster_than(&own));
+        let other = replicas.answered().find(|(_, replica)| replica.probe.is_of_another_cluster_than(&own));
         Some(DiscoveryStatus {
             addresses: replicas.targets.iter().map(describe).collect(),
             decisions: decisions.iter().cloned().collect(),

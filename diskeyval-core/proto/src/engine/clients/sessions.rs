@@ -63,7 +63,7 @@ impl Server<'_> {
     fn previous_sessions(&self, conn: ConnId) -> Vec<LeaseId> {
         let key = self.transport.clients.client(conn).filter(|(name, key)| key.is_instance_of(name));
         let Some((_, key)) = key else { return Vec::new() };
-        let previous = self.kv.expiries().without_keys(|owner| key.replaces(ClientKey(owner)));
+        let previous = self.kv.expiries().leases_without_keys(|owner| key.replaces(ClientKey(owner)));
         mutate!(previous, FormerInstanceKeepsItsSession => Vec::new());
         previous
     }

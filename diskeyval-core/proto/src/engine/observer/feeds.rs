@@ -51,7 +51,7 @@ impl Feeds {
     /// Records the state of this member, and returns `true` if it is fit to serve observers. `is_lagging` is
     /// what its leader reports; `None` without a leader. The time limits outlast a failover, and a lag that
     /// only one report shows.
-    pub(in crate::engine) fn is_fit(
+    pub(in crate::engine) fn update_fitness(
         &mut self,
         is_lagging: Option<bool>,
         now: Instant,
@@ -136,6 +136,6 @@ impl Feeds {
         self.allowance.renew();
         transport.send_states(self.last_served, |conn| self.next_chunk(conn));
         self.snapshots.retain(|conn, _| transport.clients.is_observer(*conn));
-        frozen.has_feeds = !self.snapshots.is_empty();
+        frozen.has_observer_transfers = !self.snapshots.is_empty();
     }
 }

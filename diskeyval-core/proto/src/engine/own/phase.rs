@@ -91,7 +91,7 @@ impl Phase {
     }
 
     /// Returns the requests to stop that wait in this phase.
-    pub(in crate::engine) fn into_tickets(self) -> Vec<Asker> {
+    pub(in crate::engine) fn into_stop_requests(self) -> Vec<Asker> {
         match self {
             Phase::HandingOver(ending) => ending.tickets,
             Phase::Stopping { tickets, .. } => tickets,

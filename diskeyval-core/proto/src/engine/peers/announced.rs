@@ -29,7 +29,7 @@ pub(in crate::engine) struct Announced {
 impl Announced {
     /// Notifies the members when the disk of this node becomes full, and when it has room again. Returns
     /// `true` if it has notified them.
-    pub(in crate::engine) fn room(&mut self, is_full: bool, transport: &mut Transport) -> bool {
+    pub(in crate::engine) fn report_room(&mut self, is_full: bool, transport: &mut Transport) -> bool {
         let has_changed = is_full != self.disk_full;
         if has_changed {
             self.disk_full = is_full;
@@ -41,7 +41,7 @@ impl Announced {
     /// Notifies the members when programs of this node begin to watch for changes. Then the leader does not
     /// postpone its commit messages. The end is only reported after `idle_timeout` without watches, since a
     /// program that has got an update usually waits for the next.
-    pub(in crate::engine) fn watching(
+    pub(in crate::engine) fn report_watching(
         &mut self,
         has_watches: bool,
         now: Instant,
@@ -63,7 +63,11 @@ impl Announced {
     /// leader, and returns that index. No member ever needs these entries again: a process that restarts has
     /// lost everything, and gets a snapshot.
     #[inline]
-    pub(in crate::engine) fn replicated(&mut self, raft: &Raft, transport: &mut Transport) -> Option<Index> {
+    pub(in crate::engine) fn report_replicated(
+        &mut self,
+        raft: &Raft,
+        transport: &mut Transport,
+    ) -> Option<Index> {
         let applied_bytes = raft.log().total_taken_bytes();
         if applied_bytes - self.applied_bytes_at_check < REPLICATED_EVERY_BYTES {
             return None;
@@ -80,7 +84,7 @@ impl Announced {
 
     /// Sends the version and the current reports to a newly linked peer. Without these messages, the peer
     /// assumes that this node has room, has no watches, and uses lease reads.
-    pub(in crate::engine) fn tell(
+    pub(in crate::engine) fn link_up(
         &self,
         peer: &NodeId,
         version: ProgramVersion,

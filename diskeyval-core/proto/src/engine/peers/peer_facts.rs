@@ -30,7 +30,7 @@ pub(in crate::engine) struct PeerFacts {
 }
 
 impl PeerFacts {
-    pub(in crate::engine) fn note_version(&mut self, peer: &NodeId, version: [u16; 3]) {
+    pub(in crate::engine) fn record_version(&mut self, peer: &NodeId, version: [u16; 3]) {
         self.versions.insert(peer.clone(), ProgramVersion(version));
     }
 
@@ -50,7 +50,7 @@ impl PeerFacts {
 
     /// Returns `true` if it is time to check the lags, and then schedules the next check.
     #[inline]
-    pub(in crate::engine) fn is_due(&mut self, now: Instant) -> bool {
+    pub(in crate::engine) fn take_due_check(&mut self, now: Instant) -> bool {
         let is_due = now >= self.next_check_at;
         if is_due {
             self.next_check_at = now + LAG_INTERVAL;
@@ -65,18 +65,18 @@ impl PeerFacts {
             return;
         }
         transport.send_to_all(|| Service::Lags { lags: lags.clone() });
-        self.note_lags(lags, raft);
+        self.record_lags(lags, raft);
     }
 
     /// Repeats the last report for a newly linked member, if this node leads.
-    pub(in crate::engine) fn tell(&self, peer: &NodeId, raft: &Raft, transport: &mut Transport) {
+    pub(in crate::engine) fn link_up(&self, peer: &NodeId, raft: &Raft, transport: &mut Transport) {
         if raft.is_leader() && self.lags_term == raft.term() {
             transport.send_service(peer, Service::Lags { lags: self.lags.clone() }, &[]);
         }
     }
 
     /// Stores a report of the current leader.
-    pub(in crate::engine) fn note_lags(&mut self, lags: Lags, raft: &Raft) {
+    pub(in crate::engine) fn record_lags(&mut self, lags: Lags, raft: &Raft) {
         self.lags_term = raft.term();
         self.lags = lags;
     }

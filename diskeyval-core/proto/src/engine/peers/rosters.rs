@@ -30,7 +30,7 @@ pub(in crate::engine) struct Rosters {
 
 impl Rosters {
     /// Stores the roster of a peer. An invalid one counts as empty.
-    pub(in crate::engine) fn note(&mut self, peer: &NodeId, roster: Roster) {
+    pub(in crate::engine) fn record_roster(&mut self, peer: &NodeId, roster: Roster) {
         let roster = if roster.is_valid() { roster } else { Roster::default() };
         self.peers.insert(peer.clone(), roster);
     }

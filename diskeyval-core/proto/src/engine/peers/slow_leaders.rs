@@ -93,7 +93,7 @@ impl SlowLeaders {
 
     /// Begins to judge the leader of a new term. A re-elected leader has not yielded, so its measurements stay.
     #[cold]
-    pub(in crate::engine) fn note_leader(&mut self, node: &mut Parts<'_>) {
+    pub(in crate::engine) fn on_leader_change(&mut self, node: &mut Parts<'_>) {
         let term = node.raft.term();
         if self.leader_of(term).is_some() {
             return;
@@ -111,7 +111,7 @@ impl SlowLeaders {
             self.severe_complaint_until = Instant::ZERO;
             if had_to_yield && let Some(previous_leader) = previous_leader {
                 // Otherwise its priority could bring the slow leader back at once.
-                node.raft.pass_over(&previous_leader, node.now + QUIET_PERIOD);
+                node.raft.ignore_priority_until(&previous_leader, node.now + QUIET_PERIOD);
                 self.round_trips.back_off(node.now);
             }
         }
@@ -133,13 +133,17 @@ impl SlowLeaders {
     }
 
     /// Ends the round trip to a peer that has answered an echo request.
-    pub(in crate::engine) fn note_echo(&mut self, from: &NodeId, now: Instant) {
+    pub(in crate::engine) fn on_echo(&mut self, from: &NodeId, now: Instant) {
         self.round_trips.end(from, now);
     }
 
     /// Returns `true` if this node leads, and a snapshot transfer that excuses its slowness has advanced since
     /// the last call. `observer_chunks` is the total number of snapshot chunks sent to observers.
-    pub(in crate::engine) fn check_copies(&mut self, node: &mut Parts<'_>, observer_chunks: u64) -> bool {
+    pub(in crate::engine) fn check_snapshot_transfers(
+        &mut self,
+        node: &mut Parts<'_>,
+        observer_chunks: u64,
+    ) -> bool {
         let progress = self.snapshot_transfers.sample(node.raft, observer_chunks);
         let has_severe_complaint = node.now < self.severe_complaint_until;
         let is_excused = match progress {
@@ -155,13 +159,13 @@ impl SlowLeaders {
         if !is_excused || !node.raft.is_leader() {
             return false;
         }
-        self.note_copy(node);
+        self.on_snapshot_transfer_progress(node);
         true
     }
 
     /// Records that a snapshot transfer of the leader has advanced, so that delays are expected for a while.
-    pub(in crate::engine) fn note_copy(&mut self, node: &mut Parts<'_>) {
-        node.raft.expect_copy();
+    pub(in crate::engine) fn on_snapshot_transfer_progress(&mut self, node: &mut Parts<'_>) {
+        node.raft.expect_snapshot_transfer();
         if is(Mutant::CopyDeposesLeader) {
             return;
         }
@@ -175,7 +179,7 @@ impl SlowLeaders {
     pub(in crate::engine) fn run_round(&mut self, node: &mut Parts<'_>) {
         let is_receiving_snapshot = node.snapshots.received_bytes().is_some();
         if is_receiving_snapshot {
-            self.note_copy(node);
+            self.on_snapshot_transfer_progress(node);
         }
         let now = node.now;
         let timeout = node.settings.election_timeout;
@@ -206,7 +210,7 @@ impl SlowLeaders {
         if let Some((round_trip_ms, urgency)) = verdict {
             let complaint = Complaint { term: node.raft.term(), round_trip_ms, urgency };
             node.transport.send_to_all(|| Service::Complaint(complaint));
-            self.note_complaint(node, own_id, complaint);
+            self.on_complaint(node, own_id, complaint);
         }
     }
 
@@ -227,7 +231,7 @@ impl SlowLeaders {
 
     /// Records the complaint of a voter, and takes the next step of replacing the leader if it has to yield.
     /// Voters repeat their complaints in each round, so these steps need no timer.
-    pub(in crate::engine) fn note_complaint(
+    pub(in crate::engine) fn on_complaint(
         &mut self,
         node: &mut Parts<'_>,
         from: &NodeId,
@@ -304,7 +308,7 @@ impl SlowLeaders {
     fn yield_leadership(&mut self, node: &mut Parts<'_>, complaint: Complaint) {
         let is_first_step = self.next_step_at.is_none();
         if is_first_step {
-            node.decide(format!("gives up its leadership: {}", describe(complaint)));
+            node.report_decision(format!("gives up its leadership: {}", describe(complaint)));
             let complaining_voters: Vec<&NodeId> = self.complaints.keys().collect();
             node.raft.yield_to(&complaining_voters);
             self.next_step_at = Some(node.now + node.settings.election_timeout);

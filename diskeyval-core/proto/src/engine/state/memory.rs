@@ -40,7 +40,7 @@ pub(in crate::engine) struct Memory {
 impl Memory {
     /// Records a measurement, and begins to copy the keys if that is likely to free memory. `model` and
     /// `limit` are in bytes.
-    pub(in crate::engine) fn note(
+    pub(in crate::engine) fn record_usage(
         &mut self,
         usage: MemoryUsage,
         model: usize,

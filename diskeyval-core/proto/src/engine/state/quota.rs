@@ -108,12 +108,12 @@ impl Quota {
     }
 
     /// Returns the quota of the cluster.
-    pub(in crate::engine) fn least(&self) -> Option<usize> {
+    pub(in crate::engine) fn of_cluster(&self) -> Option<usize> {
         self.smallest.as_ref().map(|(quota, _)| *quota)
     }
 
     /// Returns `true` until this member has chosen its quota.
-    pub(in crate::engine) fn is_open(&self) -> bool {
+    pub(in crate::engine) fn is_undecided(&self) -> bool {
         matches!(self.own, OwnQuota::Undecided(_))
     }
 
@@ -261,7 +261,7 @@ impl Quota {
         let pending = raft.log().untaken_growth();
         // Far from the quota, no key has to be looked up.
         let fits =
-            kv.bytes() + pending + content.most_growth() <= *quota || fits_near(*quota, content, pending, kv);
+            kv.bytes() + pending + content.max_growth() <= *quota || fits_near(*quota, content, pending, kv);
         mutate!(fits, QuotaIgnored => true);
         if fits {
             Ok(())

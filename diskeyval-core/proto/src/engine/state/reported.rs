@@ -24,7 +24,7 @@ impl Reported {
 
     /// Returns the leader and its term if they are not the last ones reported.
     #[inline]
-    pub(in crate::engine) fn other_leader(
+    pub(in crate::engine) fn unreported_leader(
         &self,
         (leader, term): (Option<&NodeId>, Term),
     ) -> Option<(Option<NodeId>, Term)> {

@@ -5,7 +5,7 @@
 //! 1. It counts on from the time in the state by its own clock, and from one point for all of its term. So each node counts
 //!    for how long it has known the present time.
 //! 2. One turn counts for an election timeout at most. Nothing expires because a machine slept, or because its clock jumped.
-//! 3. The count is never far ahead of the time in the state ([`Expiries::most_ahead`]). An outage, or a full disk, lets nothing
+//! 3. The count is never far ahead of the time in the state ([`Expiries::max_clock_lead`]). An outage, or a full disk, lets nothing
 //!    expire all at once when it is over.
 //! 4. A tick expires 4096 keys at most. While more are due, each *round* of ticks is twice as long as the one before, up to
 //!    [`MAX_TICKS_PER_ROUND`]. Writes bring further ticks with them, which expire more keys than the writes can set.
@@ -16,7 +16,7 @@ use core::time::Duration;
 
 use crate::engine::own::EngineSettings;
 use crate::engine::state::room::check_reserve;
-use crate::kv::{Expiries, MOST_AT_ONCE, Machine};
+use crate::kv::{Expiries, MAX_EXPIRED_PER_TICK, Machine};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::Raft;
 use crate::types::{Content, Index, Instant, Term, millis};
@@ -31,7 +31,7 @@ const TICK_BYTES: usize = 32;
 const MAX_TICKS_PER_ROUND: usize = 8;
 
 /// The number of operations in batches after which a tick follows, while keys are due.
-const OPERATIONS_PER_TICK: usize = MOST_AT_ONCE / 4 * 3;
+const OPERATIONS_PER_TICK: usize = MAX_EXPIRED_PER_TICK / 4 * 3;
 
 /// This node's estimate of the time by which keys expire.
 #[derive(Clone, Debug, Default, Hash)]
@@ -72,7 +72,7 @@ impl ExpiryClock {
         let counted = if elapsed > max_step { max_step } else { elapsed };
         mutate!(counted, SleepAges => elapsed);
         self.reading += counted;
-        let max_reading = Duration::from_millis(expiries.time().saturating_add(expiries.most_ahead()));
+        let max_reading = Duration::from_millis(expiries.time().saturating_add(expiries.max_clock_lead()));
         if self.reading > max_reading {
             if is(Mutant::OutageAges) {
                 return;
@@ -109,7 +109,7 @@ impl ExpiryClock {
         if !raft.is_leader() {
             return None;
         }
-        let first = kv.expiries().first();
+        let first = kv.expiries().earliest_time();
         mutate!(first, TicksUnasked => first.or(Some(u64::MAX)));
         self.tick_for(first?, now, raft, kv)
     }
@@ -118,9 +118,9 @@ impl ExpiryClock {
     #[inline(never)]
     fn tick_for(&self, first: u64, now: Instant, raft: &Raft, kv: &Machine) -> Option<Instant> {
         let expiries = kv.expiries();
-        let due = first.min(expiries.time().saturating_add(expiries.most_ahead() / 2));
+        let due = first.min(expiries.time().saturating_add(expiries.max_clock_lead() / 2));
         let is_under_way = self.last_round.term == raft.term() && self.last_round.last > kv.applied();
-        let is_ready = !is_under_way && raft.takes_proposals() && self.stamp(raft, kv).is_some();
+        let is_ready = !is_under_way && raft.accepts_proposals() && self.stamp(raft, kv).is_some();
         if !is_ready {
             return None;
         }
@@ -137,13 +137,13 @@ impl ExpiryClock {
     /// Returns `true` if something that was due for the last round has not expired.
     fn has_backlog(&self, kv: &Machine) -> bool {
         let has_backlog = self.last_round.ticks > 0
-            && kv.expiries().first().is_some_and(|first| first <= self.last_round.time);
+            && kv.expiries().earliest_time().is_some_and(|first| first <= self.last_round.time);
         mutate!(has_backlog, OneTickAtATime => false);
         has_backlog
     }
 
     /// Counts the operations of a write that this leader appends. Only batches can make keys expire.
-    pub(in crate::engine) fn note_write(&mut self, content: &Content) {
+    pub(in crate::engine) fn on_write(&mut self, content: &Content) {
         if let Content::Batch(operations) = content {
             self.operations += operations.len();
         }
@@ -184,8 +184,8 @@ impl ExpiryClock {
     fn keep_up_with_writes(&mut self, settings: &EngineSettings, raft: &mut Raft, kv: &Machine) {
         let ticks = self.operations / OPERATIONS_PER_TICK;
         self.operations %= OPERATIONS_PER_TICK;
-        let is_due = kv.expiries().first().is_some_and(|first| first <= self.time());
-        if is_due && raft.takes_proposals() {
+        let is_due = kv.expiries().earliest_time().is_some_and(|first| first <= self.time());
+        if is_due && raft.accepts_proposals() {
             if is(Mutant::OneTickAtATime) {
                 return;
             }
@@ -196,7 +196,7 @@ impl ExpiryClock {
     }
 
     /// Records that a member has linked. It may have restarted.
-    pub(in crate::engine) fn note_link(&mut self) {
+    pub(in crate::engine) fn on_link_up(&mut self) {
         self.has_new_link = true;
     }
 
@@ -209,7 +209,7 @@ impl ExpiryClock {
         kv: &Machine,
     ) {
         let was_transferring_leadership =
-            core::mem::replace(&mut self.is_transferring_leadership, raft.is_handing_over());
+            core::mem::replace(&mut self.is_transferring_leadership, raft.is_transferring_leadership());
         let has_new_link = core::mem::take(&mut self.has_new_link);
         // Each tick delays a transfer by a round trip, so a transfer gets only one.
         let is_needed =
@@ -222,7 +222,7 @@ impl ExpiryClock {
     /// Appends a tick if this node leads, something expires, and the time in the state is not the present one.
     pub(in crate::engine) fn write_time(&mut self, settings: &EngineSettings, raft: &mut Raft, kv: &Machine) {
         let written = kv.expiries().time().max(self.last_round.time);
-        if kv.expiries().first().is_some()
+        if kv.expiries().earliest_time().is_some()
             && self.time() >= written.saturating_add(millis(MIN_ROUND_INTERVAL))
             && let Some(last) = self.append(settings, raft, kv)
         {

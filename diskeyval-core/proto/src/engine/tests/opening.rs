@@ -15,8 +15,8 @@ use crate::io::{Effect, Event, Input, Origin};
 use crate::store::Record;
 use crate::store::folder::Folder;
 use crate::types::{
-    ClusterId, Command, Config, Configuration, ConnId, Entry, EntryId, Genesis, Half, Incarnation, Index,
-    Membership, NodeId, Payload, Seat, Settings, StorageKind, Term, Write,
+    ClusterId, Command, Config, Configuration, ConnId, Entry, EntryId, Genesis, Incarnation, Index,
+    Membership, NodeId, Payload, Seat, Settings, StorageKind, Term, VoterSet, Write,
 };
 
 fn id(name: &str) -> NodeId {
@@ -189,7 +189,7 @@ fn a_restarted_node_uses_the_members_in_its_log() {
     let engine = open(&founding).expect("a log");
     assert!(!engine.raft.is_bootstrapped(), "a genesis alone may be given up for another");
     let configuration = engine.raft.configuration();
-    assert_eq!(configuration.halves().next().map(Half::quorum), Some(2));
+    assert_eq!(configuration.voter_sets().next().map(VoterSet::quorum), Some(2));
     assert!(
         configuration.counts(&id("b"), Incarnation(2)) && !configuration.counts(&id("b"), Incarnation(3))
     );

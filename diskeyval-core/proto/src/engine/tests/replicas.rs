@@ -128,7 +128,8 @@ impl Fleet {
                 let Node { engine, inbox, .. } = &mut self.world.nodes[node];
                 let engine = engine.as_mut().expect("it runs");
                 inbox.retain(|input| {
-                    !(matches!(input, Input::Received { .. }) && engine.observer.owns(parts!(engine), input))
+                    !(matches!(input, Input::Received { .. })
+                        && engine.observer.claims_input(parts!(engine), input))
                 });
             }
             let is_due = self.engine(node).deadline().is_some_and(|due| due.at <= self.world.now);

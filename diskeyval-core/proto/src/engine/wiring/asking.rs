@@ -179,7 +179,7 @@ impl Engine {
             Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).map(|found| found.to_versioned()))),
             Wanted::Keys(keys) => Answer::LookedUp(Ok(state.kv.look_up(&keys))),
             Wanted::View => Answer::Viewed(Ok(self.local_view())),
-            Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_some(&scan)))),
+            Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_bounded(&scan)))),
             Wanted::Backup => {
                 let snapshot = freeze(&self.raft, &state.kv).ok_or_else(|| refusal(self).into());
                 Answer::Backup(snapshot.map(|frozen| BackupStream::new(frozen).frozen_at(state.clock.time())))

@@ -53,7 +53,7 @@ impl Engine {
     fn admit_observers(&mut self, mut refusal: Option<CloseReason>) {
         let lags = self.peer_facts.is_lagging(&self.own.id, &self.raft);
         // This call also records the times by which it judges, so it is made even if there is a refusal.
-        let is_fit = self.feeds.is_fit(lags, self.now, self.settings.election_timeout);
+        let is_fit = self.feeds.update_fitness(lags, self.now, self.settings.election_timeout);
         if refusal.is_none() && !is_fit {
             refusal = Some(CloseReason::NotServing);
         }

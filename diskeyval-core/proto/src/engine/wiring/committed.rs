@@ -30,7 +30,7 @@ impl Engine {
             && last == self.state.kv.applied().next()
         {
             for payload in self.raft.log().next_up_to(last) {
-                self.state.kv.touch_one(payload);
+                self.state.kv.prefetch_one(payload);
             }
         }
     }
@@ -48,7 +48,7 @@ impl Engine {
             // Prefetching a single entry would only look it up twice.
             if prefetched == 0 && index < self.raft.commit() {
                 prefetched =
-                    self.state.kv.touch(core::iter::once(&payload).chain(self.raft.next_committed()));
+                    self.state.kv.prefetch(core::iter::once(&payload).chain(self.raft.next_committed()));
             }
             prefetched = prefetched.saturating_sub(1);
             // Entries of an earlier run were already reported as events. Entries before the admission of
@@ -101,11 +101,11 @@ impl Engine {
                     }
                 }
             }
-            self.raft.note_applied(self.state.kv.checkpoint());
+            self.raft.on_applied(self.state.kv.checkpoint());
             self.report_resync();
         }
         self.set_cluster_and_version();
-        if self.state.quota.is_open()
+        if self.state.quota.is_undecided()
             && self.serves_its_state()
             && let Some(raised) =
                 self.state.quota.choose(self.own.incarnation, &self.raft, &self.state.kv, &mut self.transport)
@@ -121,7 +121,7 @@ impl Engine {
         if self.reported.listening && !is_silent {
             self.report_change(&update);
         }
-        self.state.handovers.note(&update, &self.state.kv);
+        self.state.handovers.record_update(&update, &self.state.kv);
         self.state.watches.history.push(update);
     }
 
@@ -158,13 +158,13 @@ impl Engine {
     /// Passes the applied membership on to the other parts, and records whether it admits this node.
     pub(in crate::engine) fn on_members_applied(&mut self) {
         // An observer that becomes a member sees no change of term or leader, so it has to begin judging the leader here.
-        self.slow_leaders.note_leader(parts!(self));
+        self.slow_leaders.on_leader_change(parts!(self));
         let Some(members) = self.state.kv.members() else { return };
         if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {
             self.transport.set_members(entry.index, members.clone());
         }
-        self.snapshots.members_applied(&self.own.id, &self.raft, &self.state.kv);
-        let is_named = members.names(&self.own.id, self.own.incarnation);
+        self.snapshots.on_members_applied(&self.own.id, &self.raft, &self.state.kv);
+        let is_named = members.admits(&self.own.id, self.own.incarnation);
         if self.seat.admitted && !is_named {
             if members.has_replaced(&self.own.id, self.own.incarnation) {
                 self.raft.fail(Fault::Superseded);

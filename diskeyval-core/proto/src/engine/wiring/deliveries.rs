@@ -17,8 +17,8 @@ impl Engine {
             Delivery::Raft(..) | Delivery::Service(..) if self.phase.is_opening() => {}
             Delivery::Up(peer, incarnation) => self.on_link_up(&peer, incarnation),
             Delivery::Restarted(peer) => {
-                self.raft.note_new_process(&peer);
-                self.raft.pass_over(&peer, self.now);
+                self.raft.on_peer_restarted(&peer);
+                self.raft.ignore_priority_until(&peer, self.now);
             }
             Delivery::UpDamaged(peer) => {
                 self.check_bootstrap();
@@ -42,7 +42,7 @@ impl Engine {
                     self.effects.push_back(Effect::Event(Event::Removed));
                 }
             }
-            Delivery::Receiving(from) => self.raft.note_traffic(&from),
+            Delivery::Receiving(from) => self.raft.record_traffic(&from),
             Delivery::Raft(from, message) => {
                 if let Received::DurableMessage(message) = &message {
                     // With a reference to the durable message, the compiler would copy each whole message.
@@ -71,22 +71,22 @@ impl Engine {
     /// Passes a new link on to all parts, and sends the peer what it has to know about this node.
     fn on_link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.check_bootstrap();
-        self.raft.note_priority(peer, self.transport.priority_of(peer).unwrap_or_default());
-        self.raft.note_address(peer, self.transport.address_of(peer));
-        self.raft.note_version(peer, self.transport.version_of(peer));
+        self.raft.set_peer_priority(peer, self.transport.priority_of(peer).unwrap_or_default());
+        self.raft.set_peer_address(peer, self.transport.address_of(peer));
+        self.raft.set_peer_version(peer, self.transport.version_of(peer));
         self.raft.link_up(peer, incarnation);
         self.disk.times.link_up(peer);
         self.slow_leaders.link_down(peer);
-        if self.state.kv.members().is_some_and(|members| !members.names(peer, incarnation)) {
+        if self.state.kv.members().is_some_and(|members| !members.admits(peer, incarnation)) {
             self.introduce_to(peer);
         }
-        self.announced.tell(peer, self.own.version, &self.raft, &mut self.transport);
+        self.announced.link_up(peer, self.own.version, &self.raft, &mut self.transport);
         self.rosters.link_up(peer, &mut self.transport);
-        self.peer_facts.tell(peer, &self.raft, &mut self.transport);
+        self.peer_facts.link_up(peer, &self.raft, &mut self.transport);
         self.state.quota.link_up(peer, self.now, self.settings.election_timeout, &mut self.transport);
-        self.state.clock.note_link();
+        self.state.clock.on_link_up();
         self.autopilot.introduce_self(parts!(self), peer);
-        self.autopilot.tell_handover(parts!(self), peer);
+        self.autopilot.send_handover_notice(parts!(self), peer);
     }
 
     /// Passes the end of a link on to all parts.

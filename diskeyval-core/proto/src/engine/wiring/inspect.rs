@@ -40,7 +40,7 @@ impl Engine {
             last: raft.log().last(),
             commit: raft.commit(),
             applied: self.state.kv.applied(),
-            hands_over: raft.is_handing_over() && !self.is_over(),
+            hands_over: raft.is_transferring_leadership() && !self.is_over(),
         }
     }
 
@@ -119,7 +119,7 @@ impl Engine {
 
     /// Returns what this node has reported to its linked followers about the commit index, if it leads and has not stopped.
     pub fn told(&self) -> impl Iterator<Item = Told<'_>> {
-        let told = self.raft.told().filter(|_| !self.is_over());
+        let told = self.raft.sent_commits().filter(|_| !self.is_over());
         told.map(|(peer, commit, known)| Told { peer, commit, known })
     }
 

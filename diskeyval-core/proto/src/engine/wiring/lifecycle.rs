@@ -250,7 +250,7 @@ impl Engine {
         let Phase::Opening(opener) = &mut self.phase else {
             if let Some(waited) = self.raft.store_mut().done(op, result) {
                 // A slow disk lengthens the adaptive election timeout.
-                self.raft.note_delay(waited);
+                self.raft.record_delay(waited);
             }
             return;
         };
@@ -345,7 +345,7 @@ impl Engine {
         // A leader records the time by which keys expire, so that the next leader continues from there.
         self.state.clock.write_time(&self.settings, &mut self.raft, &self.state.kv);
         // This does nothing unless the node leads.
-        self.raft.hand_over();
+        self.raft.transfer_leadership();
         self.enter_phase(Phase::Stopping { tickets: stop_requests, give_up_at: self.now + timeout });
     }
 
@@ -353,7 +353,7 @@ impl Engine {
     pub(in crate::engine) fn finish_stop(&mut self) {
         let Phase::Stopping { give_up_at, .. } = &self.phase else { return };
         let may_wait = self.now < *give_up_at;
-        if may_wait && (self.raft.is_handing_over() || self.requests.are_leases_ending()) {
+        if may_wait && (self.raft.is_transferring_leadership() || self.requests.are_leases_ending()) {
             return;
         }
         // The seal marks the end of the log on the disk.
@@ -398,7 +398,7 @@ impl Engine {
     fn shut_down(&mut self, final_phase: Phase) {
         self.transport.stop();
         let previous = self.enter_phase(final_phase);
-        for asker in previous.into_tickets() {
+        for asker in previous.into_stop_requests() {
             self.requests.answer(asker, Answer::Stopped);
         }
     }

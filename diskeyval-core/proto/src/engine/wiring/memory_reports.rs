@@ -24,7 +24,7 @@ impl Engine {
         let limit = self.memory_bytes().unwrap_or(usage.resident_bytes.saturating_add(usage.available_bytes));
         let model = self.model_bytes();
         let state = &mut self.state;
-        state.memory.note(usage, model, limit, &state.kv, self.now);
+        state.memory.record_usage(usage, model, limit, &state.kv, self.now);
         let was_lowered = state.quota.lowered().is_some();
         // The end of a shortage takes more memory than its beginning, so that the quota does not flap.
         let min_available = if was_lowered { limit / 6 } else { limit / 8 };

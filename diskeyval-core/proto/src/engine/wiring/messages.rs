@@ -94,14 +94,14 @@ impl Engine {
             }
             Service::Write { seq, attempt } => {
                 if self.raft.is_leader() {
-                    self.raft.note_traffic(from);
+                    self.raft.record_traffic(from);
                 }
                 let appended = match Entry::parse(payload).map(|entry| entry.payload) {
                     Ok(Payload::Write(write)) if write.seq == seq => self.append_write(from, write),
                     Ok(_) | Err(_) => return self.transport.cut(from, CloseReason::Malformed),
                 };
                 let refused = match appended {
-                    Ok(()) => return self.raft.note_awaited_by(from),
+                    Ok(()) => return self.raft.set_awaited_by(from),
                     Err(NotAppended::Rejected(why)) => Service::Refused { seq, attempt, why },
                     Err(NotAppended::TooNew(why)) => Service::TooNew { seq, attempt, why: why.to_string() },
                     Err(NotAppended::OverQuota(over)) => {
@@ -140,7 +140,7 @@ impl Engine {
             Service::ReadRefused { question } => self.requests.question_answered(question, None),
             Service::Transfer { question, to } => {
                 let requester = Requester::Peer(from.clone(), question);
-                if let Err(why) = self.raft.hand_over_to(requester, to.as_ref()) {
+                if let Err(why) = self.raft.transfer_leadership_to(requester, to.as_ref()) {
                     self.transport.send_service(from, Service::NotTransferred { question, why }, &[]);
                 }
             }
@@ -150,30 +150,30 @@ impl Engine {
                     self.transport.add_reported_members(known);
                 }
             }
-            Service::Ending { leaves } => self.autopilot.peer_is_ending(parts!(self), from, leaves),
+            Service::Ending { leaves } => self.autopilot.on_peer_ending(parts!(self), from, leaves),
             Service::Introduction(introduction) => {
-                self.autopilot.note_introduction(parts!(self), from, introduction)
+                self.autopilot.record_introduction(parts!(self), from, introduction)
             }
-            Service::HostName(name) => self.autopilot.note_host_name(from, name),
-            Service::Placement(placement) => self.autopilot.note_placement(from, placement),
-            Service::Overdue => self.autopilot.peer_is_overdue(from),
+            Service::HostName(name) => self.autopilot.record_host_name(from, name),
+            Service::Placement(placement) => self.autopilot.record_placement(from, placement),
+            Service::Overdue => self.autopilot.on_peer_overdue(from),
             Service::Progress => {
                 if self.raft.leader() == Some(from) {
-                    self.slow_leaders.note_copy(parts!(self));
+                    self.slow_leaders.on_snapshot_transfer_progress(parts!(self));
                 }
-                self.autopilot.note_progress(parts!(self), from);
+                self.autopilot.on_progress(parts!(self), from);
             }
-            Service::Roster(roster) => self.rosters.note(from, roster),
+            Service::Roster(roster) => self.rosters.record_roster(from, roster),
             Service::NoSuccessor => {}
             Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
-            Service::Echo => self.slow_leaders.note_echo(from, self.now),
-            Service::Complaint(complaint) => self.slow_leaders.note_complaint(parts!(self), from, complaint),
+            Service::Echo => self.slow_leaders.on_echo(from, self.now),
+            Service::Complaint(complaint) => self.slow_leaders.on_complaint(parts!(self), from, complaint),
             Service::Program { version, uses_lease_reads } => {
-                self.peer_facts.note_version(from, version);
-                self.raft.note_lease_reads(from, uses_lease_reads);
+                self.peer_facts.record_version(from, version);
+                self.raft.set_peer_lease_reads(from, uses_lease_reads);
             }
             Service::Lags { lags } if self.raft.leader() == Some(from) => {
-                self.peer_facts.note_lags(lags, &self.raft)
+                self.peer_facts.record_lags(lags, &self.raft)
             }
             Service::Replicated { up_to } if self.raft.leader() == Some(from) => self.shorten_log(up_to),
             Service::Replicated { .. } | Service::Lags { .. } => {}
@@ -182,7 +182,7 @@ impl Engine {
                 self.state.quota.receive(from, quota, log_bytes);
                 self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
             }
-            Service::Watching { is_watching } => self.raft.note_watching(from, is_watching),
+            Service::Watching { is_watching } => self.raft.set_peer_watching(from, is_watching),
             Service::ChangeMembers { question, change, within } => {
                 let requester = Requester::Peer(from.clone(), question);
                 if let Err(why) = self.change_members_for(requester, change, within) {
@@ -248,7 +248,7 @@ impl Engine {
 
     /// Appends a write as the leader. A write that is refused here is in no log and never will be.
     fn append_write(&mut self, from: &NodeId, mut write: Write) -> Result<(), NotAppended> {
-        if !self.raft.takes_proposals() {
+        if !self.raft.accepts_proposals() {
             return Err(WriteRejection::NotLeader.into());
         }
         let is_foreign_session = match self.state.kv.sessions().owner(write.session) {
@@ -287,7 +287,7 @@ impl Engine {
             return Err(NotAppended::TooNew(TooNew::Leader(self.own.id.clone())));
         }
         self.raft.check_level(level).map_err(|why| NotAppended::TooNew(TooNew::Members(why)))?;
-        self.state.clock.note_write(&write.content);
+        self.state.clock.on_write(&write.content);
         if let (Some(placeholder), Content::Batch(operations)) = (placeholder, &mut write.content) {
             self.raft.fill_in(placeholder, write.session, operations);
         }
@@ -323,7 +323,7 @@ impl Engine {
         let term = self.raft.term();
         match self.raft.leader() {
             Some(leader) if *leader == self.own.id => {
-                self.requests.set_route(self.raft.takes_proposals().then_some(Route::Here(term)));
+                self.requests.set_route(self.raft.accepts_proposals().then_some(Route::Here(term)));
             }
             Some(leader) if self.transport.is_linked(leader) => {
                 // A clone of the id costs two atomic operations.
@@ -420,7 +420,7 @@ impl Engine {
             let requester = Requester::Own(question);
             match action {
                 AdminAction::TransferLeadership(to) => {
-                    raft.hand_over_to(requester, to.as_ref()).map_err(AdminError::Transfer)?;
+                    raft.transfer_leadership_to(requester, to.as_ref()).map_err(AdminError::Transfer)?;
                 }
                 AdminAction::ChangeMembers(change) => {
                     raft.change_members(requester, change, *now + within).map_err(|why| {
@@ -439,14 +439,19 @@ impl Engine {
     /// Notifies the members of what has changed at this node.
     pub(in crate::engine) fn announce(&mut self) {
         let is_full = self.raft.store().is_full();
-        if self.announced.room(is_full, &mut self.transport) {
+        if self.announced.report_room(is_full, &mut self.transport) {
             self.report_disk_full(self.own.id.clone(), is_full);
         }
         let has_watches =
             self.reported.listening || self.state.is_watched() || self.transport.clients.has_observers();
-        self.announced.watching(has_watches, self.now, self.settings.election_timeout, &mut self.transport);
+        self.announced.report_watching(
+            has_watches,
+            self.now,
+            self.settings.election_timeout,
+            &mut self.transport,
+        );
         self.rosters.report(self.now, &self.own, &mut self.transport);
-        if self.peer_facts.is_due(self.now) {
+        if self.peer_facts.take_due_check(self.now) {
             self.peer_facts.report_lags(&self.raft, &mut self.transport);
             self.report_snapshot_transfers();
         }
@@ -458,7 +463,7 @@ impl Engine {
         {
             self.revision_ages.add(applied, self.now);
         }
-        if let Some(up_to) = self.announced.replicated(&self.raft, &mut self.transport) {
+        if let Some(up_to) = self.announced.report_replicated(&self.raft, &mut self.transport) {
             self.shorten_log(up_to);
         }
     }
@@ -467,7 +472,7 @@ impl Engine {
     /// ends, so such a member gets it only by the stricter rule of `fleet/handover/progress.rs`.
     #[cold]
     fn report_snapshot_transfers(&mut self) {
-        if self.slow_leaders.check_copies(parts!(self), self.feeds.chunks) {
+        if self.slow_leaders.check_snapshot_transfers(parts!(self), self.feeds.chunks) {
             let peers = self.transport.peers().map(|peer| peer.id.clone());
             let staying: Vec<NodeId> =
                 peers.filter(|id| self.autopilot.notice_of(self.facts(), id).is_none()).collect();
@@ -483,7 +488,7 @@ impl Engine {
         let may_have_observers = self
             .transport
             .replicas()
-            .is_some_and(|replicas| replicas.targets.len() > replicas.of_members().count());
+            .is_some_and(|replicas| replicas.targets.len() > replicas.member_addresses().count());
         if !may_have_observers {
             self.snapshots.shorten_log(up_to);
         }
@@ -492,7 +497,7 @@ impl Engine {
     /// Records whether the disk of a peer is full, and reports a change.
     fn set_peer_disk_full(&mut self, from: &NodeId, is_full: bool) {
         let is_news = self.raft.is_disk_full(from) != is_full;
-        self.raft.note_room(from, is_full);
+        self.raft.set_peer_disk_full(from, is_full);
         if is_news {
             self.report_disk_full(from.clone(), is_full);
         }

@@ -52,7 +52,7 @@ impl Engine {
             return self.restart_damaged(Opening::reset);
         }
         let Some(settings) = self.autopilot.settings.as_deref().cloned() else { return };
-        parts!(self).decide(
+        parts!(self).report_decision(
             "sets its data aside, since its cluster is gone and the name leads to a recovered one".into(),
         );
         self.observer.leave_observed_cluster(parts!(self));

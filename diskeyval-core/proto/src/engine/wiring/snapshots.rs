@@ -32,8 +32,12 @@ impl Engine {
         let Some(conn) = self.observer.take_input(parts!(self), input) else { return };
         while let Some(snapshot) = self.observer.receive(parts!(self), conn) {
             self.transport.set_cluster(snapshot.genesis.cluster);
-            let is_replaced =
-                self.snapshots.install_fed(snapshot, &mut self.raft, &mut self.state.kv, &mut self.requests);
+            let is_replaced = self.snapshots.install_for_observer(
+                snapshot,
+                &mut self.raft,
+                &mut self.state.kv,
+                &mut self.requests,
+            );
             if is_replaced {
                 self.on_state_replaced();
             }
@@ -54,7 +58,7 @@ impl Engine {
         if let Some(volume) = self.disk.volume {
             self.raft.store_mut().set_volume(volume, self.state.kv.snapshot_bytes());
         }
-        if self.snapshots.had_no_room(&self.raft) {
+        if self.snapshots.abandon_if_no_room(&self.raft) {
             self.cancel_recovery_without_room();
         }
         let is_replaced = self.snapshots.write(&mut self.raft, &mut self.state.kv, &mut self.requests);

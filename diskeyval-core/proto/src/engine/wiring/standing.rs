@@ -153,7 +153,11 @@ fn shortage(engine: &Engine) -> Option<String> {
     if !engine.phase.takes_part() {
         return None;
     }
-    engine.raft.starvation().or_else(|| engine.snapshots.trouble()).or_else(|| engine.raft.storm())
+    engine
+        .raft
+        .cpu_starvation()
+        .or_else(|| engine.snapshots.trouble())
+        .or_else(|| engine.raft.election_storm())
 }
 
 /// Returns the disks, of this node and of its peers, that are too slow for the election timeout.
@@ -161,7 +165,7 @@ fn slow_disks(engine: &Engine) -> SlowDisks {
     // A process that stands still gets the results of fast disks late, too.
     if !engine.phase.takes_part()
         || engine.settings.storage == StorageKind::Memory
-        || engine.raft.starvation().is_some()
+        || engine.raft.cpu_starvation().is_some()
     {
         return SlowDisks::default();
     }

@@ -16,7 +16,7 @@ const MAX_SETBACKS: usize = 2;
 
 /// What a leader sees of a linked member that stays.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Sighting {
+pub(crate) struct ProgressSample {
     /// It has caught up, and could vote.
     pub(crate) is_ready: bool,
     /// Its last entry, and its bytes of a snapshot.
@@ -28,7 +28,7 @@ pub(crate) struct Sighting {
 #[derive(Clone, Debug, Default, Hash)]
 struct CatchUp {
     /// What the leader saw at the last call of `advance`.
-    seen: Sighting,
+    seen: ProgressSample,
     /// When the member was last ready, or first seen.
     ready_at: Instant,
     /// The last entry of the leader when the current round began.
@@ -45,7 +45,7 @@ pub(crate) struct CatchUps {
     members: SmallMap<NodeId, CatchUp>,
     /// The number of setbacks so far.
     setbacks: usize,
-    /// The most that a member had stored when its catch-up broke off, as in [`Sighting::stored`].
+    /// The most that a member had stored when its catch-up broke off, as in [`ProgressSample::stored`].
     furthest: (Index, u64),
 }
 
@@ -55,7 +55,7 @@ impl CatchUps {
     /// short lags.
     pub(crate) fn advance(
         &mut self,
-        seen: SmallMap<NodeId, Sighting>,
+        seen: SmallMap<NodeId, ProgressSample>,
         last: Index,
         now: Instant,
         min_lag: Duration,
@@ -105,7 +105,8 @@ mod tests {
         let mut all = CatchUps::default();
         let moves = |step: &u32| {
             let [id, entry, bytes, reports] = at(*step);
-            let seen = Sighting { is_ready: false, stored: (Index(entry.into()), bytes.into()), reports };
+            let seen =
+                ProgressSample { is_ready: false, stored: (Index(entry.into()), bytes.into()), reports };
             let id = NodeId::new(&alloc::format!("n{id}")).expect("a name");
             all.advance(
                 SmallMap::from_iter([(id, seen)]),
@@ -132,8 +133,9 @@ mod tests {
         let (mut all, ids) =
             (CatchUps::default(), ["a", "b", "c", "d", "e"].map(|id| NodeId::new(id).expect("a name")));
         let mut advance = |linked: usize, reports| {
-            let seen =
-                ids[..linked].iter().map(|id| (id.clone(), Sighting { reports, ..Sighting::default() }));
+            let seen = ids[..linked]
+                .iter()
+                .map(|id| (id.clone(), ProgressSample { reports, ..ProgressSample::default() }));
             all.advance(seen.collect(), Index(9), Instant::ZERO, Duration::ZERO)
         };
         assert!(![5, 4, 3, 2, 1, 0, 5].into_iter().any(|linked| advance(linked, 0)));

@@ -15,7 +15,7 @@ fn steps_within(grace: u32, situation: Situation, progress_until: u32) -> Vec<u3
     for tenth in 0..1000 {
         let now = Instant::ZERO + TENTH * tenth;
         if tenth <= progress_until {
-            handover.note_progress(now);
+            handover.record_progress(now);
         }
         while let Some(step) = handover.step(now, situation) {
             times.push(tenth);

@@ -46,10 +46,10 @@ fn a_process_beside_a_listed_rival_is_a_clone_until_it_is_listed() {
     answer_with(&mut replicas, 0, &[(1, "a", probe(1, MEMBER))]);
     assert_eq!(
         [1, 2].map(|boot| check(&mut replicas, boot, 0)),
-        [Authenticity::Original, Authenticity::Copy(address(1))]
+        [Authenticity::Original, Authenticity::Cloned(address(1))]
     );
     answer_with(&mut replicas, 1, &[]);
-    assert_eq!(check(&mut replicas, 2, 1), Authenticity::Copy(address(1)));
+    assert_eq!(check(&mut replicas, 2, 1), Authenticity::Cloned(address(1)));
     answer_with(&mut replicas, 2, &[(2, "a", probe(2, MEMBER))]);
     assert_eq!(check(&mut replicas, 2, 2), Authenticity::Original);
 }

@@ -40,7 +40,7 @@ pub(in crate::fleet) fn roles(text: &str) -> Roles {
             departure: departures.iter().find(|(mark, _)| marks.contains(*mark)).map(|&(_, value)| value),
             keeps_vote: marks.contains(','),
             is_overdue: marks.contains(':'),
-            keeps_place: marks.contains('='),
+            must_stay_member: marks.contains('='),
             is_absent: marks.contains('-'),
             priority: marks.contains('^').into(),
             profile: profile(marks),
@@ -60,7 +60,7 @@ pub(in crate::fleet) fn roles(text: &str) -> Roles {
         promotes: true,
         proven_after: PROVEN,
         is_calm: true,
-        is_newly_led: false,
+        has_new_leader: false,
     }
 }
 
@@ -114,7 +114,7 @@ fn the_leader_waits_for_a_better_successor_that_lags_for_a_moment() {
 
 #[test]
 fn a_new_leader_waits_for_the_answers_of_all_successors() {
-    let chooses = |members| Roles { is_newly_led: true, ..roles(members) }.next_change().is_some();
+    let chooses = |members| Roles { has_new_leader: true, ..roles(members) }.next_change().is_some();
     assert_eq!(["A B C! d* e~", "A B C! d* e"].map(chooses), [false, true]);
 }
 

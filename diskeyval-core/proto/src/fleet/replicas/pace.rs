@@ -77,8 +77,8 @@ impl Replicas {
 
     /// Restarts the search after a member has probed this node, unless an address has already answered as part of that
     /// cluster. Addresses at which that member has answered otherwise are probed again.
-    pub(crate) fn was_probed_by_member(&mut self, id: &NodeId, cluster: ClusterId, now: Instant) {
-        if self.answered().any(|(_, replica)| replica.said.cluster() == Some(cluster)) {
+    pub(crate) fn on_probe_from_member(&mut self, id: &NodeId, cluster: ClusterId, now: Instant) {
+        if self.answered().any(|(_, replica)| replica.probe.cluster() == Some(cluster)) {
             return;
         }
         let is_sender = |target: &&mut Target| {
@@ -131,7 +131,7 @@ impl Replicas {
                 || duplicates.contains(address)
         };
         let is_looking =
-            *pace != Pace::Calm && self.answered().all(|(_, replica)| replica.said.cluster().is_none());
+            *pace != Pace::Calm && self.answered().all(|(_, replica)| replica.probe.cluster().is_none());
         let mut first_probes_left = if is_looking { FIRST_PROBES } else { 0 };
         let first_probe_timeout = self.interval / 2;
         let is_first_probe_open = |target: &&Target| {
@@ -210,7 +210,7 @@ impl Replicas {
     /// answers as several processes.
     fn refresh_targets(&mut self, now: Instant, is_known: impl Fn(&Replica) -> bool) -> Vec<Address> {
         let has_duplicate_id = |replica: &Replica| {
-            self.answered().any(|(_, other)| other.id == replica.id && other.said.boot != replica.said.boot)
+            self.answered().any(|(_, other)| other.id == replica.id && other.probe.boot != replica.probe.boot)
         };
         let duplicates: Vec<Address> = self
             .answered()

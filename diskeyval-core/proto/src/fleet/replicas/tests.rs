@@ -93,14 +93,17 @@ fn peers_do_not_keep_a_dead_address_alive_for_each_other() {
 
 #[test]
 fn the_name_means_the_cluster_of_its_addresses() {
-    let is_meant = |replicas: &Replicas, id| {
-        replicas.is_meant("c", |replica| replica.said.cluster() == Some(ClusterId(id)))
+    let name_means_cluster = |replicas: &Replicas, id| {
+        replicas.name_means_cluster("c", |replica| replica.probe.cluster() == Some(ClusterId(id)))
     };
     let (mut running, mut stopped) = (listing(2), listing(2));
-    assert!(!is_meant(&running, 2), "no address was probed yet");
+    assert!(!name_means_cluster(&running, 2), "no address was probed yet");
     run(&mut running, 0..1, 1);
     run(&mut stopped, 0..1, 0);
-    assert_eq!([is_meant(&running, 1), is_meant(&running, 2), is_meant(&stopped, 2)], [true, false, true]);
+    assert_eq!(
+        [name_means_cluster(&running, 1), name_means_cluster(&running, 2), name_means_cluster(&stopped, 2)],
+        [true, false, true]
+    );
 }
 
 #[test]

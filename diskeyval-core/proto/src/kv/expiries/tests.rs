@@ -25,13 +25,13 @@ fn keys_expire_in_the_order_of_their_times_and_never_early() {
     expire_after(&mut expiries, b"soon", SECOND);
     expire_after(&mut expiries, b"never", SECOND);
     expiries.set(b"never", None);
-    assert_eq!((expiries.first(), expiries.time_left(b"soon", 505)), (Some(1006), Some(501)));
+    assert_eq!((expiries.earliest_time(), expiries.time_left(b"soon", 505)), (Some(1006), Some(501)));
     assert_eq!(
         (due(&mut expiries, 1005), due(&mut expiries, 1006)),
         (Vec::new(), alloc::vec!["soon".into()])
     );
     assert_eq!(due(&mut expiries, 9000), ["later"]);
-    assert_eq!((expiries.first(), expiries.time_left(b"later", 0)), (None, None));
+    assert_eq!((expiries.earliest_time(), expiries.time_left(b"later", 0)), (None, None));
     assert_eq!(expiries.hash(), 9000 << 64);
 }
 
@@ -47,27 +47,27 @@ fn a_lease_takes_its_keys_with_it_and_no_others() {
     assert_eq!(due(&mut expiries, 1001), ["a", "c"]);
     assert_eq!((expiries.has_room(LeaseId(1)), expiries.has_room(LeaseId(2))), (None, Some(true)));
     assert_eq!(expiries.revoke(LeaseId(2)), Some(alloc::vec!["b".into()]));
-    assert_eq!((expiries.revoke(LeaseId(2)), expiries.first(), expiries.hash), (None, None, 0));
+    assert_eq!((expiries.revoke(LeaseId(2)), expiries.earliest_time(), expiries.hash), (None, None, 0));
 }
 
 #[test]
 fn not_everything_expires_at_once() {
     let mut expiries = Expiries::default();
-    for key in 0..MOST_AT_ONCE + 1 {
+    for key in 0..MAX_EXPIRED_PER_TICK + 1 {
         expire_after(&mut expiries, &key.to_le_bytes(), SECOND);
     }
-    assert_eq!((due(&mut expiries, 2000).len(), expiries.take_due().0.len()), (MOST_AT_ONCE, 1));
+    assert_eq!((due(&mut expiries, 2000).len(), expiries.take_due().0.len()), (MAX_EXPIRED_PER_TICK, 1));
 }
 
 #[test]
 fn an_outage_counts_for_an_eighth_of_what_is_left() {
     let mut expiries = Expiries::default();
-    assert_eq!(expiries.most_ahead(), 2_000);
+    assert_eq!(expiries.max_clock_lead(), 2_000);
     expire_after(&mut expiries, b"k", 80 * SECOND);
-    assert_eq!(expiries.most_ahead(), 10_000);
+    assert_eq!(expiries.max_clock_lead(), 10_000);
     expiries.set(b"k", None);
     expire_after(&mut expiries, b"k", 80_000 * SECOND);
-    assert_eq!(expiries.most_ahead(), 120_000);
+    assert_eq!(expiries.max_clock_lead(), 120_000);
 }
 
 /// The order of expiry of 0.1.5, which is replicated: one sorted set of time, kind and name.
@@ -87,7 +87,7 @@ impl Released {
     fn take_due(&mut self, now: u64) -> (Vec<Bytes>, Vec<LeaseId>) {
         let (mut keys, mut leases) = (Vec::new(), Vec::new());
         for (_, is_lease, name) in self.due().into_iter().take_while(|(time, ..)| *time <= now) {
-            if keys.len() >= MOST_AT_ONCE {
+            if keys.len() >= MAX_EXPIRED_PER_TICK {
                 break;
             } else if is_lease {
                 let lease = LeaseId(u64::from_be_bytes(name[..].try_into().expect("an id")));
@@ -191,13 +191,13 @@ proptest! {
                 Step::Tick(passed) => {
                     expiries.advance(expiries.time.saturating_add(passed));
                     prop_assert_eq!(expiries.take_due(), released.take_due(expiries.time));
-                    prop_assert_eq!(expiries.first(), released.due().first().map(|(time, ..)| *time));
+                    prop_assert_eq!(expiries.earliest_time(), released.due().first().map(|(time, ..)| *time));
                     _ = (expiries.keys.check(), expiries.leases.check(), expiries.keys_by_lease.check());
                 }
                 Step::Reload => {
-                    let before = (expiries.hash(), expiries.bytes(), expiries.first());
+                    let before = (expiries.hash(), expiries.bytes(), expiries.earliest_time());
                     expiries = reloaded(&expiries);
-                    prop_assert_eq!((expiries.hash(), expiries.bytes(), expiries.first()), before);
+                    prop_assert_eq!((expiries.hash(), expiries.bytes(), expiries.earliest_time()), before);
                 }
             }
         }

@@ -13,8 +13,8 @@ use crate::kv::pairs::PreviousValue;
 use crate::mutants::mutate;
 use crate::types::{
     Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, LeaseAction, LeaseId, Op,
-    OpResult, Operations, PreviousEnd, SessionId, TOUCHED, Update, Versioned, WriteResult, compact, counter,
-    millis,
+    OpResult, Operations, PREFETCH_BATCH, PreviousEnd, SessionId, Update, Versioned, WriteResult, compact,
+    counter, millis,
 };
 
 /// The size of the longest value that is returned with a result. Thousands of answers can wait at once.
@@ -205,7 +205,7 @@ impl Machine {
         let may_undo = ops.len() > 1 && !operations.independent;
         let has_lease = may_undo && ops.iter().any(|op| matches!(op.action, Action::Lease(_)));
         let expiries_before = has_lease.then(|| self.expiries.clone());
-        for ops in ops.chunks(TOUCHED) {
+        for ops in ops.chunks(PREFETCH_BATCH) {
             self.map.prefetch(ops.iter().map(|op| &op.key[..]));
             self.expiries.prefetch(ops.iter().map(|op| &op.key[..]));
             for op in ops {

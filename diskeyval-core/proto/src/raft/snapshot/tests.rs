@@ -36,7 +36,7 @@ fn released() -> Raft {
     settle(&mut raft);
     raft.store_mut().begin_snapshot(EntryId::new(5, 1));
     raft.store_mut().end_snapshot();
-    raft.release_log(Index(4));
+    raft.compact_log(Index(4));
     assert_eq!((raft.log().base(), raft.commit()), (EntryId::new(4, 1), Index(6)));
     raft
 }
@@ -101,7 +101,7 @@ fn the_configuration_stays_in_force_after_its_entry_is_compacted() {
     let mut raft = released();
     let before = alloc::format!("{:?}", raft.configuration());
     assert_eq!(raft.configuration().entry(), EntryId::new(1, 1));
-    raft.release_log(Index(5));
+    raft.compact_log(Index(5));
     assert_eq!(alloc::format!("{:?}", raft.configuration()), before);
     assert_eq!(raft.configuration_at(Index(5)), Some(EntryId::new(1, 1)));
     assert!(raft.is_bootstrapped());
@@ -110,7 +110,7 @@ fn the_configuration_stays_in_force_after_its_entry_is_compacted() {
 #[test]
 fn the_log_is_compacted_only_up_to_a_durable_snapshot() {
     let mut raft = released();
-    raft.release_log(Index(6));
+    raft.compact_log(Index(6));
     assert_eq!(raft.log().base(), EntryId::new(5, 1));
 }
 
@@ -132,9 +132,9 @@ fn an_older_snapshot_is_recognized() {
     let mut raft = released();
     // Compacted, in the log, and with the term of another log.
     for older in [EntryId::new(2, 1), EntryId::new(6, 1), EntryId::new(6, 3)] {
-        assert!(raft.has_all_of(older), "{older}");
+        assert!(raft.skip_snapshot_if_held(older), "{older}");
     }
-    assert!(!raft.has_all_of(EntryId::new(7, 2)));
+    assert!(!raft.skip_snapshot_if_held(EntryId::new(7, 2)));
     assert_eq!((raft.commit(), raft.log().base()), (Index(6), EntryId::new(4, 1)));
 }
 
@@ -152,7 +152,7 @@ fn an_installed_snapshot_replaces_the_whole_log() {
     let mut raft = released();
     assert_eq!(append(&mut raft, EntryId::new(6, 1), &[1, 1, 1]), appended(9));
     let newer = base(8, 2, &raft);
-    assert!(!raft.has_all_of(newer.last));
+    assert!(!raft.skip_snapshot_if_held(newer.last));
     raft.install(newer, None);
     assert_eq!((raft.log().base(), raft.log().last()), (EntryId::new(8, 2), EntryId::new(8, 2)));
     assert_eq!(raft.commit(), Index(8));

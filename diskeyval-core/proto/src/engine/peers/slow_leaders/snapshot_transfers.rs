@@ -4,7 +4,7 @@
 //! If writes alone fill an uplink, a receiver gets no more bytes than each follower. Then the transfer is not
 //! the cause of the delays.
 
-use crate::raft::{CopyProgress, Raft};
+use crate::raft::{Raft, ReceiverProgress};
 use crate::small::SmallMap;
 use crate::types::{MAX_BATCH, NodeId};
 
@@ -30,7 +30,7 @@ pub(super) enum TransferProgress {
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct SnapshotTransfers {
     /// The followers that receive a transfer.
-    followers: SmallMap<NodeId, (CopyProgress, Shortfall)>,
+    followers: SmallMap<NodeId, (ReceiverProgress, Shortfall)>,
     /// The total number of chunks sent to observers. All observers together count as one receiver.
     observer_chunks: u64,
     observer_shortfall: Shortfall,
@@ -70,7 +70,7 @@ impl SnapshotTransfers {
         let mut best = self.observer_shortfall.update(written, new_chunks * CHUNK_BYTES, new_chunks > 0);
 
         let last_sample = core::mem::take(&mut self.followers);
-        for (id, current) in raft.copies() {
+        for (id, current) in raft.snapshot_transfers() {
             let mut shortfall = Shortfall::default();
             if let Some((previous, previous_shortfall)) = last_sample.get(id) {
                 let log_bytes = raft.log().bytes_between(previous.matched, current.matched) as u64;

@@ -72,7 +72,7 @@ fn a_replica_that_stops_without_a_handover_notifies_each_member_that_links() {
         if is_ending {
             engine.phase = Phase::Stopping { tickets: Vec::new(), give_up_at: engine.now + BUDGET };
         }
-        engine.autopilot.tell_handover(parts!(engine), &id("n00"));
+        engine.autopilot.send_handover_notice(parts!(engine), &id("n00"));
         // The test asks the member while the link is still open.
         engine.phase = Phase::Serving;
         fleet.world.ask(learner, Request::Status, BUDGET);

@@ -3,7 +3,7 @@
 use core::hint::black_box;
 
 use super::{Kind, Map, Value};
-use crate::types::TOUCHED;
+use crate::types::PREFETCH_BATCH;
 
 impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
     /// Loads what the next write to one key will read into the CPU cache.
@@ -11,14 +11,14 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
         black_box(self.root.leaf_for(key).guess(key).map(|pair| (pair.prefetch(), pair.prefetch_loose())));
     }
 
-    /// Loads what the next writes to these keys will read into the CPU cache, for at most [`TOUCHED`] keys.
+    /// Loads what the next writes to these keys will read into the CPU cache, for at most [`PREFETCH_BATCH`] keys.
     ///
     /// A map of many keys is mostly outside of the caches. A write waits for its leaf, then for its pair,
     /// then for a loose value. Here the processor waits for all keys at the same time. Each loop waits for
     /// one kind of memory, and is short, so that the processor sees all of its reads at once.
     pub(crate) fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
         // For each key, the node that its search has reached.
-        let mut cursors = [(&self.root, &[][..]); TOUCHED];
+        let mut cursors = [(&self.root, &[][..]); PREFETCH_BATCH];
         let mut count = 0;
         for (cursor, key) in cursors.iter_mut().zip(keys) {
             cursor.1 = key;
@@ -42,7 +42,7 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Map<V, LEAF, INNER> {
                 };
             }
         }
-        let mut found = [None; TOUCHED];
+        let mut found = [None; PREFETCH_BATCH];
         for (found, (node, key)) in found.iter_mut().zip(&*cursors) {
             if let Kind::Leaf(leaf) = &node.kind {
                 *found = leaf.guess(key);
