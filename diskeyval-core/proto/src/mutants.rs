@@ -2,9 +2,12 @@
 //! mutants.
 //!
 //! Each one is a bug that similar systems had, or a variant of one. At most one mutant is active, for the
-//! whole process. Where possible, the correct rule is on a line of its own, and the line after it replaces
-//! its value (`mutate!`). Elsewhere the code calls `is` after all other conditions, so that a hit means
-//! that the mutant has made a difference.
+//! whole process. Each mutant is a statement of its own, so a reader can skip it: deleting that statement
+//! leaves the correct code. The statement has one of two forms:
+//!
+//! - `mutate!(value, Name => wrong)` replaces the value that the correct rule has just computed.
+//! - `if … && is(Mutant::Name) { … }` does something wrong, or leaves early. `is` comes after all other
+//!   conditions, so that a hit means that the mutant has made a difference.
 //!
 //! Without the feature `mutants`, `is` is a constant and the compiler removes the wrong code.
 
