@@ -218,7 +218,7 @@ impl ClientEngine {
                 self.questions.repeat_all(version);
             }
             ClientMessage::Answer { question, applied, answer } if is_up => {
-                self.uplink.note_answer(applied, &answer);
+                self.uplink.record_answer(applied, &answer);
                 let cluster = self.cluster;
                 self.questions.answered(
                     question,

@@ -460,7 +460,7 @@ impl Engine {
         self.finish_recovery_before_election();
         // Timers.
         if self.slow_leaders.deadline().is_some_and(|at| at <= self.now) {
-            self.slow_leaders.run_round(parts!(self));
+            self.slow_leaders.measure_round_trips(parts!(self));
         }
         self.state.check_positions(self.now, &mut self.requests);
         self.raft.tick();

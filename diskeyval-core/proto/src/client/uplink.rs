@@ -237,7 +237,7 @@ impl Uplink {
     }
 
     /// Notes what the answer to a question says about the node.
-    pub(crate) fn note_answer<T>(&mut self, applied: u64, answer: &Result<T, Failure>) {
+    pub(crate) fn record_answer<T>(&mut self, applied: u64, answer: &Result<T, Failure>) {
         match answer {
             Ok(_) => self.was_served(),
             Err(Failure::Unable(why)) => self.note(why.clone()),

@@ -241,7 +241,7 @@ impl Autopilot {
             Pace::Searching
         } else if node.raft.is_bootstrapped() {
             let is_linked = |id: &NodeId| *id == node.own.id || node.transport.is_linked(id);
-            if node.raft.configuration().is_majority(0, is_linked) { Pace::Searching } else { Pace::Isolated }
+            if node.raft.configuration().is_majority(is_linked) { Pace::Searching } else { Pace::Isolated }
         } else {
             Pace::All
         };

@@ -274,7 +274,7 @@ impl Observer {
         node.transport.redirect_clients(None);
         node.transport.set_outside(false);
         // Nothing would end a lowered quota that this node knows only through its member.
-        node.state.quota.take_over(&[], &node.own.id);
+        node.state.quota.adopt_from_status(&[], &node.own.id);
     }
 
     /// Returns `true` if an input concerns a connection of the observer. First ends the feed if the log now
@@ -329,7 +329,9 @@ impl Observer {
         };
         match status {
             None => {}
-            Some(status) if !feed.is_inquiry => node.state.quota.take_over(&status.members, &node.own.id),
+            Some(status) if !feed.is_inquiry => {
+                node.state.quota.adopt_from_status(&status.members, &node.own.id)
+            }
             Some(status) if is_damaged => {
                 *must_reset = status.members.iter().all(|member| member.node_id != node.own.id)
             }

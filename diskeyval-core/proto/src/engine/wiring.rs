@@ -1,4 +1,4 @@
-//! All that names [`Engine`](super::Engine): these modules connect the other parts.
+//! The `impl` blocks of [`Engine`](super::Engine). They connect the other parts, which do not know `Engine`.
 
 mod asking;
 mod client_admission;

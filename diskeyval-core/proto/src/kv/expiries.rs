@@ -5,6 +5,7 @@
 //! 2. A key expires at a time of its own, or when the lease to which it is attached ends.
 //! 3. A key or lease whose time has come is *due*. It is removed by the next *tick*, an entry that does nothing else
 //!    ([`Payload::Tick`](crate::types::Payload)), so all nodes remove it at the same revision.
+//! 4. The *session* of a remote client is a lease without keys, whose owner is that client.
 
 use alloc::vec::Vec;
 
@@ -134,7 +135,8 @@ fn lease_key(id: LeaseId) -> [u8; 8] {
 
 /// Decodes an entry of [`Expiries::leases`].
 fn lease_entry(pair: Pair<'_, Lease>) -> (LeaseId, Lease) {
-    let [_, key] = pair.key().parts();
+    // `put_lease` stores each lease as a loose pair, whose key is whole: it has no separate prefix.
+    let [_no_prefix, key] = pair.key().parts();
     (LeaseId(key.first_chunk().map_or(0, |id| u64::from_be_bytes(*id))), pair.value())
 }
 
@@ -176,6 +178,7 @@ impl Expiries {
 
     /// Returns the earliest time at which a key without a lease expires.
     fn earliest_key_time(&self) -> Option<u64> {
+        // `keys_by_lease` has one entry for each key with a lease.
         let has_key_without_lease = self.keys.len() > self.keys_by_lease.len();
         has_key_without_lease.then(|| self.keys.earliest())
     }
@@ -190,9 +193,9 @@ impl Expiries {
     }
 
     /// Returns how far the clock of a leader may run ahead of the replicated time: an eighth of the time
-    /// until the next expiry, at least 2 s and at most 2 min. However long an outage lasts, no more of it
-    /// counts.
-    pub(crate) fn max_clock_lead(&self) -> u64 {
+    /// until the next expiry, at least 2 s and at most 2 min. So an outage, in which no entry advances the
+    /// replicated time, uses up at most this much of a time to live.
+    pub(crate) fn max_time_jump(&self) -> u64 {
         let left = self.earliest_time().map_or(0, |first| first.saturating_sub(self.time));
         (left / 8).clamp(2_000, 120_000)
     }
@@ -241,17 +244,17 @@ impl Expiries {
         };
         if previous != expiry {
             if let Some(previous) = previous {
-                self.subtract_from_totals(key, previous);
+                self.unregister_expiry(key, previous);
             }
             if let Some(expiry) = expiry {
-                self.add_to_totals(key, expiry);
+                self.register_expiry(key, expiry);
             }
         }
         previous
     }
 
     /// Adds the expiry of a key to `hash` and `bytes`, and attaches the key to its lease, if it has one.
-    fn add_to_totals(&mut self, key: &[u8], expiry: KeyExpiry) {
+    fn register_expiry(&mut self, key: &[u8], expiry: KeyExpiry) {
         self.hash = self.hash.wrapping_add(key_hash(key, expiry));
         self.bytes += state_bytes::of_expiry(key.len());
         if let KeyExpiry::With(id) = expiry {
@@ -268,7 +271,7 @@ impl Expiries {
 
     /// Subtracts the expiry of a key from `hash` and `bytes`, and detaches the key from its lease, if it has
     /// one.
-    fn subtract_from_totals(&mut self, key: &[u8], expiry: KeyExpiry) {
+    fn unregister_expiry(&mut self, key: &[u8], expiry: KeyExpiry) {
         self.hash = self.hash.wrapping_sub(key_hash(key, expiry));
         self.bytes -= state_bytes::of_expiry(key.len());
         if let KeyExpiry::With(id) = expiry {
@@ -403,23 +406,23 @@ impl Expiries {
         owners.filter(|(_, owner)| *owner != 0).collect()
     }
 
-    /// Returns the two maps of keys, so that they can be freed leaf by leaf.
-    pub(super) fn emptied(self) -> EmptiedExpiries {
-        EmptiedExpiries { keys: Emptied::new(self.keys), keys_by_lease: Emptied::new(self.keys_by_lease) }
+    /// Returns the two maps of keys, so that they can be freed leaf by leaf, over several turns of the engine.
+    pub(super) fn into_maps_to_free(self) -> ExpiriesToFree {
+        ExpiriesToFree { keys: Emptied::new(self.keys), keys_by_lease: Emptied::new(self.keys_by_lease) }
     }
 }
 
 /// The part of the large maps of [`Expiries`] that is not freed yet.
 #[derive(Clone)]
-pub(super) struct EmptiedExpiries {
+pub(super) struct ExpiriesToFree {
     keys: TimedEmptied<KeyExpiry>,
     keys_by_lease: Emptied<()>,
 }
 
-impl EmptiedExpiries {
+impl ExpiriesToFree {
     /// Drops one leaf. Returns `None` if no further leaf is left.
-    pub(super) fn next_leaf(&mut self) -> Option<()> {
-        self.keys.next_leaf().or_else(|| self.keys_by_lease.next_leaf())
+    pub(super) fn free_next_leaf(&mut self) -> Option<()> {
+        self.keys.free_next_leaf().or_else(|| self.keys_by_lease.free_next_leaf())
     }
 }
 
@@ -455,7 +458,7 @@ impl Loading {
         };
         let is_added = has_room && expiry.with_slot(key, |slot| self.keys.push(key, slot));
         if is_added {
-            self.expiries.add_to_totals(key, expiry);
+            self.expiries.register_expiry(key, expiry);
         }
         is_added
     }

@@ -1,8 +1,11 @@
-//! The journal: every operation that has taken effect, for the one reader of a node that asks for them.
+//! The journal: the operations that have taken effect, in the order of the log. The Redis port makes Pub/Sub messages and keyspace
+//! events of them. A node keeps a journal only while Redis clients subscribe, and the port is its only reader.
 //!
-//! A watch reports one update for each key of a batch, with its values, from a history that all keys share. Redis clients need an
-//! event for each command, and must not lose their messages to an import. So while they subscribe, the Redis port reads this
-//! journal. It has a step for each operation, without the values, and drops the steps of other keys before those of messages.
+//! Each operation is one *step*. A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log.
+//! Steps of messages have their whole value, and steps of other keys only its first bytes. If the reader falls behind, the steps of
+//! other keys are dropped first, so that bulk writes do not push messages out.
+//!
+//! Watches (`history.rs`) would not do: they merge the operations of a batch on one key, and treat all keys alike.
 
 use alloc::vec::Vec;
 
@@ -19,7 +22,7 @@ const VALUE_PREFIX_BYTES: usize = 16;
 /// Which steps a reader wants.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub struct JournalScope {
-    /// Keys with this prefix are messages: their steps have the whole value.
+    /// The prefix of the keys of messages.
     pub messages: Bytes,
     /// Whether the steps of all other keys are wanted, too.
     pub other_keys: bool,
@@ -32,7 +35,8 @@ pub struct Step {
     pub revision: u64,
     /// The key of the operation.
     pub key: Bytes,
-    /// The value of a message, or the start of another value that was set.
+    /// The whole value of a message, or the first bytes of another value that was set. It is empty for all other operations,
+    /// including a patch of a value.
     pub value: Bytes,
     /// What the operation has done.
     pub kind: StepKind,
@@ -41,7 +45,8 @@ pub struct Step {
 /// What an operation has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StepKind {
-    /// The key is a note to the readers of the journal: a check without a condition, at the start of its batch.
+    /// A *note*: a check without a condition, at the start of its batch. It has no effect, and its key is a text for the reader.
+    /// The Redis port lists the events of a transaction there.
     Note,
     /// Nothing has changed. Only batches with a note have such steps, so that the note can name each
     /// operation by its position.
@@ -55,7 +60,7 @@ pub enum StepKind {
     Added,
     /// The key has got a time to live, or lost it.
     Expiry {
-        /// Whether the key expires now.
+        /// Whether the key has a time to live afterwards.
         expires: bool,
     },
     /// The key was deleted.
@@ -69,9 +74,9 @@ pub enum StepKind {
 pub struct JournalPage {
     /// The steps, in the order of the log.
     pub steps: Vec<Step>,
-    /// Messages up to this revision may be missing; 0 if none are.
+    /// The revision up to which messages may be missing; 0 if none are.
     pub messages_lost: u64,
-    /// Steps of other keys up to this revision may be missing; 0 if none are.
+    /// The revision up to which steps of other keys may be missing; 0 if none are.
     pub others_lost: u64,
 }
 
@@ -106,9 +111,9 @@ impl Journal {
         Journal { scope, page: JournalPage::default(), bytes: 0, max_bytes, applied }
     }
 
-    /// Records that the state is at this index. If it has not got there entry by entry, the steps between are
-    /// lost.
-    pub(crate) fn follow(&mut self, applied: Index) {
+    /// Moves the journal to the index of the state. If the state has jumped there, as by a snapshot, the steps
+    /// between are marked as lost.
+    pub(crate) fn skip_to(&mut self, applied: Index) {
         if self.applied != applied {
             let lost = applied.max(self.applied).0;
             self.applied = applied;
@@ -119,18 +124,21 @@ impl Journal {
 
     /// Adds the steps of an entry that was just applied. `operations` are those of its batch.
     pub(crate) fn record(&mut self, index: Index, operations: Option<&Operations>, applied: &Applied) {
-        self.follow(Index(index.0 - 1));
+        self.skip_to(Index(index.0 - 1));
         self.applied = index;
+        // A remote client's retry of a batch also comes as `Decision::First`, but with the revision of its first attempt. It has no
+        // effect, so the guards below compare the revision.
         match (applied, operations) {
-            (Applied::Batch { decision: Decision::First(WriteResult::Batch(result)), updates, .. }, Some(operations))
-                // A repeated write of a client has the result of the first.
-                if result.revision == index.0 && (result.applied || operations.independent) =>
-            {
+            (
+                Applied::Batch { decision: Decision::First(WriteResult::Batch(result)), updates, .. },
+                Some(operations),
+            ) if result.revision == index.0 && (result.applied || operations.independent) => {
                 self.record_batch(operations, &result.results, updates);
             }
-            (Applied::Batch { decision: Decision::First(WriteResult::OneSet(revision)), .. }, Some(operations))
-                if *revision == index.0 =>
-            {
+            (
+                Applied::Batch { decision: Decision::First(WriteResult::OneSet(revision)), .. },
+                Some(operations),
+            ) if *revision == index.0 => {
                 self.record_batch(operations, &[OpResult::Set], &[]);
             }
             (Applied::Write { update: Some(update), .. }, _) => self.record_update(update),
@@ -168,7 +176,8 @@ impl Journal {
             };
             self.push(&op.key, if let Action::Set(value, _) = &op.action { value } else { &[] }, kind);
         }
-        // No operation names the keys of a lease. Nodes write no other deletion beside its end.
+        // The revocation of a lease deletes keys that no operation names. Nodes put no other deletion into such a batch, so no
+        // deletion is recorded twice.
         if has_revoked {
             for update in updates.iter().filter(|update| update.value.is_none()) {
                 self.record_update(update);
@@ -180,6 +189,7 @@ impl Journal {
         let kind = match update.cause {
             Cause::Deleted => StepKind::Deleted,
             Cause::Expired => StepKind::Expired,
+            // `Added` and `Expiry` occur only in batches, whose steps `record_batch` makes.
             Cause::Set | Cause::Added | Cause::Expiry => StepKind::Set { expires: false },
         };
         self.push(&update.key, update.value.as_deref().unwrap_or_default(), kind);
@@ -268,7 +278,7 @@ mod tests {
             (page.steps.len(), page.steps[0].value.len(), page.messages_lost, page.others_lost),
             (1, 1000, 0, 4)
         );
-        both.1.follow(Index(9));
+        both.1.skip_to(Index(9));
         assert_eq!(both.1.take().map(|page| page.messages_lost), Some(9));
     }
 }

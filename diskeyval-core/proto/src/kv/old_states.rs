@@ -7,7 +7,7 @@ use core::fmt;
 use core::hash::{Hash, Hasher};
 
 use super::Machine;
-use super::expiries::EmptiedExpiries;
+use super::expiries::ExpiriesToFree;
 use super::map::Emptied;
 
 /// The number of leaves that one turn frees.
@@ -15,12 +15,12 @@ const LEAVES_PER_SLICE: usize = 512;
 
 /// The keys and expiries that remain to be freed, for each old state.
 #[derive(Clone, Default)]
-pub(crate) struct OldStates(Vec<(Emptied, EmptiedExpiries)>);
+pub(crate) struct OldStates(Vec<(Emptied, ExpiriesToFree)>);
 
 impl OldStates {
     pub(crate) fn push(&mut self, state: Machine) {
         let (keys, expiries) = state.into_keys();
-        self.0.push((Emptied::new(keys), Arc::unwrap_or_clone(expiries).emptied()));
+        self.0.push((Emptied::new(keys), Arc::unwrap_or_clone(expiries).into_maps_to_free()));
     }
 
     #[inline]
@@ -33,7 +33,7 @@ impl OldStates {
     pub(crate) fn free_slice(&mut self) {
         for _ in 0..LEAVES_PER_SLICE {
             let Some((keys, expiries)) = self.0.last_mut() else { return };
-            if keys.next_leaf().or_else(|| expiries.next_leaf()).is_none() {
+            if keys.free_next_leaf().or_else(|| expiries.free_next_leaf()).is_none() {
                 self.0.pop();
             }
         }

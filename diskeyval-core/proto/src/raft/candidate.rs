@@ -117,11 +117,11 @@ impl Candidate {
         if self.granted.contains(from) && is(Mutant::CountsGrantTwice) {
             return common
                 .electorate()
-                .is_majority(1, |id| self.has_vote_of(common, id))
+                .is_majority_with(1, |id| self.has_vote_of(common, id))
                 .then_some(on_victory);
         }
         self.granted.insert(from.clone());
-        let has_majority = common.electorate().is_majority(0, |id| self.has_vote_of(common, id));
+        let has_majority = common.electorate().is_majority(|id| self.has_vote_of(common, id));
         has_majority.then_some(on_victory)
     }
 

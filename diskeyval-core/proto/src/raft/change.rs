@@ -145,7 +145,7 @@ impl Leader {
         change: MemberChange,
         give_up_at: Instant,
     ) -> Result<(), ReconfigureError> {
-        if !common.log.is_bootstrapped() {
+        if !common.log.has_entry_after_genesis() {
             return Err(ReconfigureError::NotLeader);
         }
         match &mut self.change {

@@ -1,18 +1,19 @@
 //! Commit messages: they send the commit index to a follower when no entries follow that would carry it.
 //!
-//! Appends and heartbeats carry the commit index, too. So a commit message is postponed in case entries follow
-//! soon, but not if the follower waits for it:
+//! Appends and heartbeats carry the commit index, too. So a commit message is postponed by [`PAUSE`], in case entries
+//! follow soon. It goes at once if the follower waits for it:
 //!
 //! 1. One of the entries is a write of the follower or of its clients.
 //! 2. The follower has asked for a read.
-//! 3. One of the entries is no write, but changes members or sessions, or begins a term.
+//! 3. One of the entries changes members or sessions, or begins a term.
 //! 4. Programs of the follower watch for changes. A follower with an older protocol version cannot report whether
 //!    they do.
 //!
 //! A follower for which entries are held (`pacing.rs`) needs no commit message, since those entries follow soon.
 //!
-//! A commit message covers only entries that the follower has acknowledged. If a follower waits for a later one, and its
-//! acknowledgement has not come by the end of the pause, it gets an append without entries. That checks its log, and costs an answer.
+//! A commit message covers only entries that the follower has acknowledged. A slow follower may wait for a later
+//! entry, which the others have committed meanwhile. After the pause it gets an empty append, whose check of the log makes the
+//! higher commit index safe. An append has to be answered, so it is not used otherwise.
 
 use core::time::Duration;
 
@@ -36,7 +37,7 @@ const PAUSE: Duration = Duration::from_millis(1);
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct CommitMessages {
     /// The last entry for which all followers wait.
-    pub(super) awaited: Index,
+    pub(super) awaited_by_all: Index,
     /// When the postponed messages are sent.
     pub(super) due_at: Option<Instant>,
 }
@@ -54,21 +55,23 @@ impl Common {
 }
 
 impl Leader {
-    /// Notifies the followers up to which entry of their logs everything is committed, if they do not know it
-    /// yet.
+    /// Sends the commit index to each follower that does not know it yet, or postpones that.
     pub(super) fn send_commit_messages(&mut self, common: &mut Common, header: &AppendHeader) {
-        let is_due = self.commit_messages.due_at.is_some_and(|at| common.now >= at);
+        let is_pause_over = self.commit_messages.due_at.is_some_and(|at| common.now >= at);
+        let awaited_by_all = self.commit_messages.awaited_by_all;
         let mut is_postponed = false;
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
             let progress = &mut follower.progress;
-            let has_unacknowledged_commit = common.commit > progress.matched.max(progress.sent_commit);
-            if has_unacknowledged_commit && is_awaited(common, peer, progress, self.commit_messages.awaited) {
-                // A read is answered in this turn, and the follower waits beyond it.
+
+            // First the committed entries that the follower has not acknowledged: they need an empty append.
+            let is_behind_commit = common.commit > progress.matched.max(progress.sent_commit);
+            if is_behind_commit && needs_commit_at_once(common, peer, progress, awaited_by_all) {
+                // A read leaves `common.answers` with this turn, so remember that the follower still waits.
                 progress.awaited = progress.awaited.max(common.commit);
-                let in_flight = progress.awaited_in_flight(common, peer);
-                mutate!(in_flight, SlowFollowerWaits => None);
-                match in_flight {
-                    Some(prev) if is_due => {
+                let prev = progress.prev_for_empty_append(common, peer);
+                mutate!(prev, SlowFollowerWaits => None);
+                match prev {
+                    Some(prev) if is_pause_over => {
                         progress.sent_commit = prev.index;
                         common.send_leader_message(peer, LeaderMessage::Append(header.after(prev)));
                     }
@@ -76,13 +79,15 @@ impl Leader {
                     None => {}
                 }
             }
+
+            // Then the committed entries that it has acknowledged: a commit message suffices.
             let commit = common.commit.min(progress.matched);
-            mutate!(commit, CommitNoticeUnclamped => if has_unacknowledged_commit { common.commit } else { commit });
+            mutate!(commit, CommitNoticeUnclamped => if is_behind_commit { common.commit } else { commit });
             if commit <= progress.sent_commit {
                 continue;
             }
-            if (is_due && !progress.is_held(common.now))
-                || is_awaited(common, peer, progress, self.commit_messages.awaited)
+            if (is_pause_over && !progress.is_held(common.now))
+                || needs_commit_at_once(common, peer, progress, awaited_by_all)
             {
                 progress.sent_commit = commit;
                 common.send_leader_message(peer, LeaderMessage::Commit { term: common.term, commit });
@@ -97,13 +102,15 @@ impl Leader {
 }
 
 impl Progress {
-    /// Returns the last committed entry that was sent to a waiting follower, unless the follower has acknowledged it or knows of its commit.
-    fn awaited_in_flight(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
+    /// Returns the `prev` of an empty append, if this follower needs one: the last committed entry that was sent to it.
+    fn prev_for_empty_append(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
         let Replication::Stream { next, .. } = self.replication else { return None };
         let index = common.commit.min(Index(next.0 - 1));
-        let is_news = self.awaited > self.sent_commit && index > self.matched.max(self.sent_commit);
+        let is_waiting = self.awaited > self.sent_commit;
+        // Otherwise a commit message covers the entry, or has covered it.
+        let is_unacknowledged = index > self.matched.max(self.sent_commit);
         // A follower with a full disk has rejected the entry.
-        if !is_news || common.peers.full.contains(peer) {
+        if !is_waiting || !is_unacknowledged || common.peers.full.contains(peer) {
             return None;
         }
         let term = common.log.term(index)?;
@@ -111,33 +118,39 @@ impl Progress {
     }
 }
 
-/// Returns `true` if a follower waits for an entry that it does not know to be committed.
+/// Returns `true` if a follower has to learn of commits without a pause (rules 1 to 4).
 #[inline(always)]
-pub(super) fn is_awaited(common: &Common, peer: &NodeId, progress: &Progress, awaited_by_all: Index) -> bool {
+pub(super) fn needs_commit_at_once(
+    common: &Common,
+    peer: &NodeId,
+    progress: &Progress,
+    awaited_by_all: Index,
+) -> bool {
     progress.awaited.max(awaited_by_all) > progress.sent_commit
         || common.peers.watching.contains(peer)
         || common.answers.reads.iter().any(|(requester, _)| requester.is_peer(peer))
 }
 
 impl Raft {
-    /// Returns the linked followers of this leader, each with the commit index that was sent to it, and the last of
-    /// its entries that is committed, unless an append with that index follows soon.
+    /// Returns `(follower, sent, owed)` for each linked follower, for the checks of the simulator. `sent` is the commit
+    /// index that was sent to it, and `owed` is the one that it has to get by the end of the pause.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn sent_commits(&self) -> impl Iterator<Item = (&NodeId, Index, Index)> {
         let leader = if let Role::Leader(leader) = &self.role { Some(leader) } else { None };
         let followers = leader.into_iter().flat_map(|leader| leader.followers());
         followers.filter(|(_, follower)| follower.linked).map(|(peer, Follower { progress, .. })| {
             let is_owed = !progress.is_held(self.common.now);
-            let known = if is_owed { progress.matched.min(self.common.commit) } else { progress.sent_commit };
+            let owed = if is_owed { progress.matched.min(self.common.commit) } else { progress.sent_commit };
             (
                 peer,
                 progress.sent_commit,
-                progress.awaited_in_flight(&self.common, peer).map_or(known, |entry| entry.index),
+                progress.prev_for_empty_append(&self.common, peer).map_or(owed, |entry| entry.index),
             )
         })
     }
 
-    /// Returns the followers of this leader that could take more entries, each with the last one that was sent to it.
+    /// Returns the followers that could take more entries, each with the last entry that was sent to it, for the checks
+    /// of the simulator.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn sent(&self) -> impl Iterator<Item = (&NodeId, Index)> {
         self.sent_commits().filter_map(|(peer, ..)| match self.progress(peer)?.replication {

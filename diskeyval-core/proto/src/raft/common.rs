@@ -91,8 +91,8 @@ pub(super) struct LogStorage {
     /// The receipt for the last change of the log.
     log_receipt: Receipt,
     /// The last entry that was read from the disk at the start, or the end of an installed snapshot.
-    /// Truncation lowers it.
-    pub(super) recalled: Index,
+    /// Truncation lowers it. Until it is applied, the state may be older than before the restart.
+    pub(super) last_restored: Index,
     store: Store,
     /// The claims whose writes are not durable yet.
     gate: Gate<Claim>,
@@ -112,7 +112,8 @@ pub(super) struct ElectionTimer {
     /// Set when this node gave up leadership because it was slow or could not replicate its log. It delays
     /// its elections until there is a leader again, so that another node can win.
     pub(super) steps_aside: bool,
-    /// Set when the timer expires on a node that has links but may not start an election.
+    /// Set when the timer expires on a node that has links but may not start an election. The status then says that
+    /// no leader is about to admit this node.
     pub(super) found_no_leader: bool,
 }
 
@@ -159,8 +160,8 @@ pub(super) struct Outbox {
 /// A statement that must not take effect before a write is durable.
 #[derive(Clone, Debug, Hash)]
 pub(super) enum Claim {
-    /// A message to a peer, with the incarnation that is linked. Another process may have replaced it when
-    /// the message is released.
+    /// A message to a peer, with the incarnation that was linked when the message was queued. By the time of its
+    /// release, another incarnation may be linked.
     ToPeer(NodeId, Option<Incarnation>, DurableMessage),
     /// The vote of a candidate for itself.
     OwnVote(Term),
@@ -182,7 +183,7 @@ impl Common {
             log: Log::default(),
             disk: LogStorage {
                 log_receipt: store.opened(),
-                recalled: Index(0),
+                last_restored: Index(0),
                 store,
                 gate: Gate::default(),
             },
@@ -335,7 +336,7 @@ impl Common {
     /// Appends an entry to the log, writes it to the store, and returns its index.
     #[inline(always)]
     pub(super) fn push(&mut self, entry: Entry) -> Index {
-        self.disk.store.admit_level(entry.payload.level());
+        self.disk.store.require_format_for(entry.payload.level());
         let index = self.log.last().index.next();
         let record = || Record::Entry { index, bytes: entry.bytes.clone() };
         self.disk.log_receipt = self.disk.store.record(record);
@@ -375,7 +376,7 @@ impl Common {
 
     /// Removes the entries after an index, and their configurations, without writing to the store.
     fn truncate_in_memory(&mut self, index: Index) {
-        self.disk.recalled = self.disk.recalled.min(index);
+        self.disk.last_restored = self.disk.last_restored.min(index);
         self.log.truncate_after(index);
         if is(Mutant::ConfigurationOutlivesEntry) {
             return;
@@ -420,7 +421,7 @@ impl Common {
         }
         self.update_own_role();
         self.commit = last.index;
-        self.disk.recalled = last.index;
+        self.disk.last_restored = last.index;
         debug_assert_eq!(self.log.base(), last, "the log continues at the end of the snapshot");
     }
 
@@ -433,12 +434,13 @@ impl Common {
     /// Returns `true` if this node belongs to a bootstrapped cluster: its log has an entry after the
     /// genesis, or the genesis is known to be committed.
     pub(super) fn is_bootstrapped(&self) -> bool {
-        self.log.is_bootstrapped() || self.commit > Index(0)
+        self.log.has_entry_after_genesis() || self.commit > Index(0)
     }
 
     /// Sends a leader message. It need not wait for the disk.
     pub(super) fn send_leader_message(&mut self, to: &NodeId, message: LeaderMessage) {
-        self.send(to.clone(), Outgoing::LeaderMessage(message, 0));
+        let entry_count = 0;
+        self.send(to.clone(), Outgoing::LeaderMessage(message, entry_count));
     }
 
     /// Sends a message once the current term and vote are durable.
@@ -466,14 +468,14 @@ impl Common {
 
     /// Records that our log equals the leader's up to this entry. One acknowledgement is sent at the end of
     /// the turn.
-    pub(super) fn acknowledge(&mut self, matched: Index) {
+    pub(super) fn set_pending_ack(&mut self, matched: Index) {
         debug_assert!(matched <= self.log.last().index, "only entries of the log are acknowledged");
         self.outbox.pending_ack = self.outbox.pending_ack.max(Some(matched));
     }
 
     /// Sends the pending acknowledgement once the log is durable. If a node installs a snapshot while it
     /// knows no leader, the acknowledgement stays pending until it follows the leader of its term.
-    pub(super) fn acknowledge_when_durable(&mut self) {
+    pub(super) fn send_ack_when_durable(&mut self) {
         let Some(leader) = self.leader.clone() else {
             if self.outbox.pending_ack.is_some() && is(Mutant::AckNeedsLeaderAtOnce) {
                 self.outbox.pending_ack = None;
@@ -581,12 +583,12 @@ impl Common {
                 entry.term <= self.term,
                 "no stored entry is from a later term than the stored term"
             );
-            self.disk.recalled = self.push_in_memory(entry);
+            self.disk.last_restored = self.push_in_memory(entry);
         }
         Ok(recalled)
     }
 
-    /// Returns the durable state as records.
+    /// Returns the state that belongs on the disk, as records.
     #[cfg(any(test, feature = "inspect"))]
     fn durable_records(&self) -> Vec<Record> {
         let mut durable_records = alloc::vec![
@@ -655,7 +657,7 @@ impl Raft {
         store.rewrite(log.entries(store.durable_snapshot().index.next()).cloned());
     }
 
-    /// Returns the durable state as records.
+    /// Returns the state that belongs on the disk, as records.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn durable_records(&self) -> Vec<Record> {
         self.common.durable_records()

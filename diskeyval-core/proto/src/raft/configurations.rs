@@ -79,7 +79,7 @@ impl Common {
         let configuration = self.configuration();
         OwnRole {
             is_voter: configuration.counts(&self.id, self.incarnation),
-            is_alone: configuration.is_majority(0, |id| *id == self.id),
+            is_alone: configuration.is_majority(|id| *id == self.id),
         }
     }
 

@@ -30,7 +30,7 @@ impl Raft {
         };
         let is_settled = entry.index <= self.common.commit && !members.is_joint() && leader.change.is_none();
         let may_begin = leader.accepts_proposals(&self.common) && leader.is_established(&self.common);
-        (is_settled && may_begin && self.common.log.is_bootstrapped()).then_some(members)
+        (is_settled && may_begin && self.common.log.has_entry_after_genesis()).then_some(members)
     }
 
     /// Returns `true` if this node leads, and the admitted process of a member is linked and has caught up.
@@ -48,7 +48,7 @@ impl Raft {
     /// previous process may have been a clone.
     pub(crate) fn on_peer_restarted(&mut self, id: &NodeId) {
         if let Role::Leader(leader) = &mut self.role
-            && let Some(progress) = leader.lost_entries.remove(id)
+            && let Some(progress) = leader.followers_with_losses.remove(id)
             && leader.follower(id).is_none()
         {
             leader.followers.insert(id.clone(), Follower { linked: false, progress });
@@ -70,7 +70,7 @@ impl Raft {
             && self.common.known.announced.get(id) != Some(address)
         {
             self.common.known.announced.insert(id.clone(), address.clone());
-            leader.seats_in_order = None;
+            leader.seats_checked_for = None;
         }
     }
 }

@@ -122,7 +122,7 @@ impl Raft {
             return;
         }
         common.election.failover.is_released = true;
-        if common.is_voter() && common.election_delay() == 0 {
+        if common.is_voter() && common.extra_election_timeouts() == 0 {
             let own_rank = common.rank(&common.id);
             let others = common.configuration().names().filter(|id| *id != peer && **id != common.id);
             let mut voters_before = 0;

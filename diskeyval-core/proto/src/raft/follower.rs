@@ -134,7 +134,7 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         let compacted = usize::try_from(base.index.0 - index.0).unwrap_or(usize::MAX);
         match entries.get(compacted - 1) {
             None => {
-                common.acknowledge(base.index);
+                common.set_pending_ack(base.index);
                 return;
             }
             Some(entry) if entry.term != base.term => {
@@ -187,7 +187,7 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         common.push(entry);
     }
     // Acknowledge only entries that this message has confirmed. Later ones may come from another leader.
-    common.acknowledge(index);
+    common.set_pending_ack(index);
     common.raise_commit(append.commit.min(index));
 }
 

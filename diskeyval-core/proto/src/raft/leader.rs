@@ -5,6 +5,10 @@
 //! *seat* names the one incarnation that is admitted: only its replies count. Heartbeats carry the number of
 //! a *round*, which followers confirm (`read_index.rs`).
 //!
+//! The *genesis* is the first entry of the log, and names the cluster and its first members. Only once it is
+//! committed may another kind of entry follow it. A *turn* is one step of the engine: it takes all inputs
+//! that have arrived, and ends with [`Leader::settle`].
+//!
 //! Other parts of the leader are in `replication.rs` (appends), `read_index.rs` (reads), `check_quorum.rs`,
 //! `seats.rs` (admission of members), `change.rs` (change of voters) and `transfer.rs` (leadership transfer).
 
@@ -50,8 +54,8 @@ pub(super) struct Leader {
     pub(super) commit_at_heartbeat: Index,
     /// When this node became leader.
     pub(super) elected_at: Instant,
-    /// The last contact with admitted incarnations that another process with the same node id has replaced.
-    pub(super) replaced_last_contact: SmallMap<NodeId, Instant>,
+    /// For each node id that a new incarnation uses now: the last contact with the old incarnation.
+    pub(super) old_incarnation_contact: SmallMap<NodeId, Instant>,
     /// The cached result of CheckQuorum. `None` forces a new check.
     pub(super) known_quorum: Option<KnownQuorum>,
     /// The reads that wait for a majority to confirm this leader.
@@ -70,9 +74,9 @@ pub(super) struct Leader {
     pub(super) transfer: Option<Transfer>,
     /// The membership change in progress.
     pub(super) change: Option<PendingChange>,
-    /// The entry of a membership in which no seat needs a change. It is reset when a link comes up, since
-    /// only then can a seat need one.
-    pub(super) seats_in_order: Option<EntryId>,
+    /// The membership entry whose seats were found to need no change, so that `seats.rs` need not check them
+    /// again. A new link clears it, since only a new link can bring a new incarnation.
+    pub(super) seats_checked_for: Option<EntryId>,
     /// The start of the wait before a transfer to a preferred leader. A failed transfer, or a new link to a
     /// preferred member, restarts it.
     pub(super) stable_since: Instant,
@@ -80,7 +84,7 @@ pub(super) struct Leader {
     /// without progress steps down (`room.rs`).
     pub(super) last_progress_at: Instant,
     /// Followers that lost entries they had acknowledged. Their processes no longer count in this term.
-    pub(super) lost_entries: SmallMap<NodeId, Progress>,
+    pub(super) followers_with_losses: SmallMap<NodeId, Progress>,
 }
 
 /// A linked or formerly linked process of a member: its admitted incarnation, or another one that waits for
@@ -108,7 +112,7 @@ impl Leader {
             heartbeat_at: common.now + common.settings.heartbeat,
             commit_at_heartbeat: common.commit,
             elected_at: common.now,
-            replaced_last_contact: SmallMap::new(),
+            old_incarnation_contact: SmallMap::new(),
             known_quorum: None,
             rounds: Rounds::default(),
             chains: Chains::default(),
@@ -118,10 +122,10 @@ impl Leader {
             comparison: Comparison::default(),
             transfer: None,
             change: None,
-            seats_in_order: None,
+            seats_checked_for: None,
             stable_since: common.now,
             last_progress_at: common.now,
-            lost_entries: SmallMap::new(),
+            followers_with_losses: SmallMap::new(),
         };
         leader.append_first_entry(common);
         let links: Vec<_> =
@@ -139,12 +143,14 @@ impl Leader {
 
     /// Appends the first entry of this term: a no-op, or the genesis if the cluster is not bootstrapped yet.
     fn append_first_entry(&mut self, common: &mut Common) {
-        if common.log.is_bootstrapped() && is(Mutant::NoOpeningEntry) {
+        if common.log.has_entry_after_genesis() && is(Mutant::NoOpeningEntry) {
             return;
         }
-        let payload = if common.log.is_bootstrapped() {
+        let payload = if common.log.has_entry_after_genesis() {
             Payload::Noop
         } else {
+            // The genesis of an earlier leader may be uncommitted. Only an entry of this term can commit it, so
+            // it is repeated.
             let genesis = common.log.genesis().cloned();
             Payload::Genesis(genesis.unwrap_or_else(|| new_genesis(common)))
         };
@@ -163,13 +169,14 @@ impl Leader {
         );
     }
 
-    /// Starts replication to a peer. It probably holds the whole log up to the first entry of this term, so
-    /// replication starts there.
+    /// Starts replication to a peer. It probably holds everything before the first entry of this term, so
+    /// replication starts with that entry.
     pub(super) fn link_up(&mut self, common: &Common, peer: &NodeId, incarnation: Incarnation) {
-        self.seats_in_order = None;
+        self.seats_checked_for = None;
         let configuration = common.configuration();
         let previous = self.remove_follower(peer);
-        let is_lost = self.lost_entries.get(peer).is_some_and(|lost| lost.incarnation == incarnation);
+        let is_lost =
+            self.followers_with_losses.get(peer).is_some_and(|lost| lost.incarnation == incarnation);
         if !configuration.has_name(peer) || is_lost || !common.understands(peer) {
             return;
         }
@@ -179,7 +186,7 @@ impl Leader {
         if let Some(Follower { progress: previous, .. }) = previous {
             let is_same_incarnation = previous.incarnation == incarnation;
             if !is_same_incarnation {
-                self.replaced_last_contact
+                self.old_incarnation_contact
                     .insert(peer.clone(), previous.last_contact.unwrap_or(self.elected_at));
             }
             mutate!(is_same_incarnation, MatchOutlivesLife => true);
@@ -191,7 +198,7 @@ impl Leader {
         let mut progress = Progress::new(incarnation, matched, self.first_index);
         progress.last_contact = last_contact;
         // An observer gets committed entries from any member, so it may already hold most of this term.
-        let may_have_observed = common.settings.has_observers;
+        let may_have_observed = common.settings.may_have_observers;
         mutate!(may_have_observed, ObserverGetsLogAgain => false);
         if may_have_observed {
             progress.probe_from(common.log.last().index);
@@ -237,7 +244,7 @@ impl Leader {
 
     /// Returns `true` if the linked process of a member has lost entries that it acknowledged in this term.
     pub(super) fn has_lost_entries(&self, common: &Common, id: &NodeId) -> bool {
-        let incarnation = self.lost_entries.get(id).map(|lost| &lost.incarnation);
+        let incarnation = self.followers_with_losses.get(id).map(|lost| &lost.incarnation);
         incarnation.is_some() && common.peers.links.get(id) == incarnation
     }
 
@@ -245,17 +252,20 @@ impl Leader {
         self.followers.iter()
     }
 
-    /// Returns `true` if the admitted incarnation of a member, whose node id another process uses now, was
-    /// silent for an election timeout.
-    pub(super) fn is_replaced_silent(&self, common: &Common, id: &NodeId) -> bool {
-        let last_contact = self.replaced_last_contact.get(id).copied().unwrap_or(self.elected_at);
+    /// Returns `true` if the old incarnation of a member has been silent for an election timeout. Until then,
+    /// it may still be running, and its seat does not go to the new incarnation.
+    pub(super) fn is_old_incarnation_silent(&self, common: &Common, id: &NodeId) -> bool {
+        let last_contact = self.old_incarnation_contact.get(id).copied().unwrap_or(self.elected_at);
         common.now.since(last_contact) >= common.settings.election_timeout
     }
 
     /// Returns when the next timer of the leader is due.
     pub(super) fn deadline(&self, common: &Common) -> Deadline {
+        // A leader without a quorum has to step down at once.
+        let check_quorum_at = self.quorum_until(common).unwrap_or(common.now);
+        // Each `or` keeps the earlier deadline.
         Deadline { at: self.heartbeat_at, why: Timer::Heartbeat }
-            .or(self.quorum_until(common).or(Some(common.now)), Timer::CheckQuorum)
+            .or(Some(check_quorum_at), Timer::CheckQuorum)
             .or(self.transfer.as_ref().map(|transfer| transfer.give_up_at), Timer::Transfer)
             .or(self.change_deadline(common), Timer::Request)
             .or(self.commit_messages.due_at, Timer::Commit)
@@ -312,8 +322,11 @@ impl Leader {
         self.permit_resets(common);
     }
 
-    /// Retries the appends that have had no effect for an election timeout. If linked followers may still be
-    /// receiving such appends, returns the highest round that was sent before one of them.
+    /// Handles the appends that are *overdue*: unanswered for an election timeout.
+    ///
+    /// Links deliver in order, so the confirmation of a later round proves that an append has arrived without
+    /// effect. Only then is it sent again. If an overdue append may still be on its way, this returns the last
+    /// round that was sent before it, so that the heartbeat can carry a later one.
     fn retry_overdue_appends(&mut self, common: &Common) -> Option<u64> {
         let sent_by = common.now - common.settings.election_timeout;
         let mut overdue_round = None;
@@ -378,8 +391,8 @@ impl Leader {
         common.commit >= self.first_index
     }
 
-    /// Returns `true` if the entry at this index is from the present term.
-    pub(super) fn has_appended(&self, index: Index) -> bool {
+    /// Returns `true` if an index is that of this term's first entry, or above.
+    pub(super) fn is_from_own_term(&self, index: Index) -> bool {
         index >= self.first_index
     }
 
@@ -390,8 +403,8 @@ impl Leader {
 
     /// Returns `true` if the cluster is bootstrapped, and this leader is still a voter.
     pub(super) fn may_append(&self, common: &Common) -> bool {
-        // No entry may follow a genesis that is not committed.
-        common.log.is_bootstrapped() && common.is_voter()
+        // The leader appends the first entry after the genesis by itself, once the genesis is committed.
+        common.log.has_entry_after_genesis() && common.is_voter()
     }
 
     /// Appends an entry of this term, and returns its index. Replication starts at the end of the turn.
@@ -399,7 +412,7 @@ impl Leader {
         debug_assert!(common.has_voted_for_itself(), "a leader appends only in the term that it has won");
         debug_assert!(!self.has_sent_timeout_now(), "nothing is appended while a successor campaigns");
         debug_assert!(
-            common.log.is_bootstrapped()
+            common.log.has_entry_after_genesis()
                 || self.is_established(common)
                 || matches!(payload, Payload::Genesis(_)),
             "only a genesis follows an uncommitted genesis"
@@ -410,11 +423,11 @@ impl Leader {
         let is_awaited = !matches!(entry.payload, Payload::Write(_) | Payload::Tick(_));
         let index = common.push(entry);
         if is_awaited {
-            self.commit_messages.awaited = index;
+            self.commit_messages.awaited_by_all = index;
         }
         if changes_members {
             // If a removed node is added again, the leader relies on none of its earlier acknowledgements.
-            self.lost_entries.retain(|id, _| common.configuration().has_name(id));
+            self.followers_with_losses.retain(|id, _| common.configuration().has_name(id));
             let links: Vec<_> =
                 common.peers.links.iter().map(|(id, incarnation)| (id.clone(), *incarnation)).collect();
             for (peer, incarnation) in links {
@@ -442,8 +455,8 @@ impl Leader {
         self.own_matched = self.own_matched.max(last);
     }
 
-    /// Handles a reply of a follower. An error means that the follower violated the protocol, and its link
-    /// has to be closed.
+    /// Handles a reply of a follower. An error means that the follower has lost acknowledged entries, and its
+    /// link has to be closed. Replies that cannot be true are ignored.
     pub(super) fn receive_reply(
         &mut self,
         common: &mut Common,
@@ -473,11 +486,13 @@ impl Leader {
                     self.last_progress_at = common.now;
                 }
             }
-            // The follower lacks an entry that it has acknowledged.
+            // Replies arrive in order, so this is no outdated rejection: the follower lacks an entry that it has
+            // acknowledged before.
             DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let matched = progress.matched;
                 self.remove_follower(from);
-                self.lost_entries.insert(from.clone(), Progress::new(incarnation, matched, self.first_index));
+                self.followers_with_losses
+                    .insert(from.clone(), Progress::new(incarnation, matched, self.first_index));
                 return Err(CloseReason::WentBack { acknowledged: matched });
             }
             DurableMessage::Conflict { probed, hint, .. } => {
@@ -492,7 +507,8 @@ impl Leader {
                     common.metrics.append_entries_retries += 1;
                 }
             }
-            // The follower is receiving a long message (`narrow_links.rs`).
+            // No real round: the follower reports that a long message is arriving (`narrow_links.rs`). With a full
+            // disk that is no progress, and the next arm ignores the report, as no such round was sent.
             DurableMessage::Confirmed { round: RECEIVING, .. } if !common.peers.full.contains(from) => {
                 self.last_progress_at = common.now;
                 progress.reports = progress.reports.wrapping_add(1);
@@ -554,7 +570,7 @@ impl Leader {
         self.change.is_none()
             && self.transfer.is_none()
             && self.rounds.is_idle()
-            && self.lagging().next().is_none()
+            && self.followers_needing_snapshot().next().is_none()
     }
 
     /// Does what the inputs of this turn have made possible: commits, changes members, answers reads,
@@ -586,7 +602,7 @@ impl Leader {
         mutate!(is_of_own_term, CommitsOlderTerms => true);
         if is_of_own_term {
             common.raise_commit(index);
-            self.choose_spares(common);
+            self.update_pacing(common);
         }
     }
 
@@ -608,7 +624,7 @@ impl Leader {
 
     /// Returns the linked followers that need a snapshot, and the last entry of the one that is being sent
     /// (zero: none yet).
-    pub(super) fn lagging(&self) -> impl Iterator<Item = (&NodeId, Incarnation, EntryId)> {
+    pub(super) fn followers_needing_snapshot(&self) -> impl Iterator<Item = (&NodeId, Incarnation, EntryId)> {
         self.followers.iter().filter(|(_, follower)| follower.linked).filter_map(|(id, follower)| {
             match follower.progress.replication {
                 Replication::Snapshot { last } => Some((id, follower.progress.incarnation, last)),

@@ -91,7 +91,7 @@ impl Leader {
         // If a member has gone back to an older program meanwhile, the others have to commit the entry without that member.
         let has_majority = common
             .configuration()
-            .is_majority(0, |id| *id == common.id || members.member(id).is_some_and(is_linked));
+            .is_majority(|id| *id == common.id || members.member(id).is_some_and(is_linked));
         let (mut old, mut unlinked) = (Vec::new(), Vec::new());
         for seat in members.members().filter(|seat| seat.id != common.id) {
             if members.learner(&seat.id).is_some() && is(Mutant::UpgradeWithoutLearner) {

@@ -38,7 +38,7 @@ pub(crate) struct Log {
     /// The part of `bytes` that belongs to taken entries.
     taken_bytes: usize,
     /// An upper bound of the bytes by which the entries after `taken` can grow the state.
-    untaken_growth: usize,
+    max_unapplied_growth: usize,
     /// The size of all entries that were ever taken to be applied, including compacted ones.
     total_taken_bytes: u64,
     /// The size of all entries that were ever appended, plus the overhead of one key of the state for each
@@ -164,7 +164,7 @@ impl Log {
         self.last = EntryId { index: last.next(), term: entry.term };
         self.entries.push(Stored { term: entry.term, bytes: entry.bytes });
         let payload = self.decoded.push_back_mut(entry.payload);
-        self.untaken_growth += payload.max_growth();
+        self.max_unapplied_growth += payload.max_growth();
         self.assert_invariants();
         last.next()
     }
@@ -176,7 +176,7 @@ impl Log {
             if let Some(entry) = self.entries.pop() {
                 self.bytes -= entry.size();
             }
-            self.untaken_growth -= self.decoded.pop_back().map_or(0, |payload| payload.max_growth());
+            self.max_unapplied_growth -= self.decoded.pop_back().map_or(0, |payload| payload.max_growth());
             self.last = self.find_last();
         }
         self.levels.retain(|(_, first)| *first <= index);
@@ -238,7 +238,7 @@ impl Log {
             return None;
         }
         let payload = self.decoded.pop_front()?;
-        self.untaken_growth -= payload.max_growth();
+        self.max_unapplied_growth -= payload.max_growth();
         if self.decoded.is_empty() && self.decoded.capacity() > MAX_IDLE_CAPACITY {
             self.decoded.shrink_to(MAX_IDLE_CAPACITY);
         }
@@ -316,8 +316,8 @@ impl Log {
     }
 
     /// Returns an upper bound of the bytes by which the entries that were not taken yet can grow the state.
-    pub(crate) fn untaken_growth(&self) -> usize {
-        self.untaken_growth
+    pub(crate) fn max_unapplied_growth(&self) -> usize {
+        self.max_unapplied_growth
     }
 
     /// Returns the size of the entries after an index. The time grows with their number.
@@ -351,7 +351,7 @@ impl Log {
     }
 
     /// Returns `true` if the log contains, or contained, an entry other than the genesis.
-    pub(crate) fn is_bootstrapped(&self) -> bool {
+    pub(crate) fn has_entry_after_genesis(&self) -> bool {
         self.last().index > self.last_genesis
     }
 
@@ -387,13 +387,13 @@ mod tests {
     #[test]
     fn a_log_is_bootstrapped_by_any_entry_but_a_genesis() {
         let mut log = log(&[]);
-        assert!(!log.is_bootstrapped());
+        assert!(!log.has_entry_after_genesis());
         log.push(Entry::new(Term(2), genesis()));
-        assert!(!log.is_bootstrapped(), "a later leader's copy");
+        assert!(!log.has_entry_after_genesis(), "a later leader's copy");
         log.push(Entry::new(Term(2), Payload::Noop));
-        assert!(log.is_bootstrapped());
+        assert!(log.has_entry_after_genesis());
         log.truncate_after(Index(2));
-        assert!(!log.is_bootstrapped(), "truncation undoes it");
+        assert!(!log.has_entry_after_genesis(), "truncation undoes it");
         log.truncate_after(Index(0));
         assert_eq!((log.genesis(), log.bytes(), log.last()), (None, 0, EntryId::default()));
     }
@@ -464,11 +464,11 @@ mod tests {
         assert_eq!(log.take_next(Index(5)), Some((Index(5), Payload::Noop)));
         log.release(Index(5));
         assert_eq!((log.bytes(), log.untaken_bytes(), log.last()), (0, 0, EntryId::new(5, 5)));
-        assert!(log.is_bootstrapped() && log.genesis().is_some(), "it is the same log");
+        assert!(log.has_entry_after_genesis() && log.genesis().is_some(), "it is the same log");
         assert_eq!(log.push(Entry::new(Term(6), Payload::Noop)), Index(6));
         log.truncate_after(Index(5));
         assert_eq!(log.last(), EntryId::new(5, 5));
-        assert!(log.is_bootstrapped() && log.genesis().is_some());
+        assert!(log.has_entry_after_genesis() && log.genesis().is_some());
     }
 
     #[test]
@@ -486,7 +486,7 @@ mod tests {
         let Payload::Genesis(genesis) = genesis() else { unreachable!() };
         log.reset((EntryId::new(3, 4), Level::One), genesis);
         assert_eq!((log.base(), log.last(), log.bytes()), (EntryId::new(3, 4), EntryId::new(3, 4), 0));
-        assert!(log.is_bootstrapped());
+        assert!(log.has_entry_after_genesis());
         log.push(Entry::new(Term(4), Payload::Noop));
         assert_eq!(log.take_next(Index(9)), Some((Index(4), Payload::Noop)));
     }

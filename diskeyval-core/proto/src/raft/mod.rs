@@ -359,7 +359,7 @@ impl Raft {
 
     /// Returns `true` if this node leads, and an entry at this index is from its present term.
     pub(crate) fn is_of_own_term(&self, index: Index) -> bool {
-        matches!(&self.role, Role::Leader(leader) if leader.has_appended(index))
+        matches!(&self.role, Role::Leader(leader) if leader.is_from_own_term(index))
     }
 
     /// Returns `true` if a proposal would be accepted now.
@@ -423,7 +423,7 @@ impl Raft {
     /// Performs what the turn has made possible: stores writes, releases messages that waited for them,
     /// advances the commit index, and replicates. Returns `true` if anything changed.
     pub(crate) fn settle(&mut self) -> bool {
-        self.common.acknowledge_when_durable();
+        self.common.send_ack_when_durable();
         let commit_before = self.common.commit;
         let last_before = self.common.log.last();
         if let Role::Leader(leader) = &mut self.role {

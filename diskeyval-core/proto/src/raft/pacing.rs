@@ -40,7 +40,7 @@ pub(super) struct Pacing {
 
 impl Pacing {
     /// Returns `true` if the entries up to `last` have to wait before they are sent to a follower.
-    pub(super) fn holds(&self, progress: &mut Progress, last: Index, now: Instant) -> bool {
+    pub(super) fn hold_if_spare(&self, progress: &mut Progress, last: Index, now: Instant) -> bool {
         let streams = matches!(progress.replication, Replication::Stream { next, .. } if last.0 < next.0 + MAX_HELD_ENTRIES);
         if !(progress.is_spare && streams && now < self.until) {
             return false;
@@ -61,7 +61,7 @@ impl Progress {
 impl Leader {
     /// Records that the commit index has advanced, and marks the followers that this commit did not need as
     /// spare.
-    pub(super) fn choose_spares(&mut self, common: &Common) {
+    pub(super) fn update_pacing(&mut self, common: &Common) {
         let Pacing { commits, until, .. } = &mut self.pacing;
         *commits = if common.now < *until { commits.saturating_add(1) } else { 1 };
         *until = common.now + PAUSE;

@@ -8,16 +8,17 @@
 //! 1. A node measures how late its turns (the steps of the engine) come, and how long its records wait for
 //!    the disk. Its patience is three times the longest delay, from the election timeout up to a limit, and
 //!    is halved every 30 s. A delay above the limit is an outage, and is ignored.
-//! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: it
-//!    needs a voter that keeps stalling. The time for which it had waited counts as a delay.
+//! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: its
+//!    majority depends on a voter that stalls at times. Its current patience then counts as a delay.
 //! 3. A snapshot transfer fills the uplink of any leader, whose heartbeats then arrive in bursts. So during a
 //!    snapshot transfer, the silence between a leader and a voter counts as a delay, once it has ended. The
 //!    same holds while a new learner receives the log.
-//! 4. Patience delays what a node starts, and never what it grants. Votes, promises and leases keep the
-//!    configured election timeout, so no rule of safety depends on patience, and healthy followers replace a
-//!    slow leader as soon as ever.
+//! 4. Patience delays what a node starts, and never what it grants. Read leases, and the time for which a node
+//!    refuses votes after contact with a leader, keep the configured election timeout. So no rule of safety
+//!    depends on patience, and healthy followers replace a slow leader as quickly as without it.
 //!
-//! This needs a driver that keeps every deadline. An engine that is driven by hand measures nothing.
+//! Delays are measured only if the driver, the code that runs the engine, begins each turn when it is due.
+//! Tests that step an engine by hand do not.
 
 use alloc::format;
 use alloc::string::String;
@@ -58,7 +59,7 @@ pub(super) struct Patience {
     /// Until when the leader may be sending a snapshot. Each report of a transfer extends it.
     snapshot_transfer_until: Instant,
     /// The last contact with a leader, unless this node has led since.
-    leader_contact: Option<Instant>,
+    leader_silent_since: Option<Instant>,
     /// The longest silence during a snapshot transfer that has ended in this turn. The next turn counts it as
     /// a delay.
     longest_silence: Duration,
@@ -95,15 +96,16 @@ impl<T> Streak<T> {
 impl Patience {
     pub(super) fn new(settings: &Settings) -> Patience {
         let max_timeout = (settings.election_timeout * MAX_TIMEOUTS).min(settings.rpc_timeout);
+        let driver_keeps_deadlines = settings.applies_later;
         let timeout = settings.election_timeout;
-        mutate!(timeout, PatientWithoutDelays => if settings.applies_later { max_timeout } else { timeout });
+        mutate!(timeout, PatientWithoutDelays => if driver_keeps_deadlines { max_timeout } else { timeout });
         Patience {
             timeout,
-            max_timeout: settings.applies_later.then_some(max_timeout),
+            max_timeout: driver_keeps_deadlines.then_some(max_timeout),
             halves_at: None,
             lost_quorum_at: None,
             snapshot_transfer_until: Instant::ZERO,
-            leader_contact: None,
+            leader_silent_since: None,
             longest_silence: Duration::ZERO,
             late_turns: Streak::default(),
             lost_terms: Streak::default(),
@@ -127,7 +129,9 @@ impl Common {
     fn election_wait(&mut self) -> Duration {
         let timeout = self.settings.election_timeout;
         let patience = self.patience.timeout;
+        // The wait lies between `patience` and `patience + spread`.
         let wait = if patience == timeout {
+            // The usual case, which each append of the leader reaches.
             self.prng.once_to_twice(timeout)
         } else {
             let spread = timeout.max(patience / 2);
@@ -135,7 +139,7 @@ impl Common {
         };
         mutate!(wait, NoJitter => patience);
         debug_assert!(wait >= patience, "jitter never shortens the patience");
-        wait + timeout * self.election_delay()
+        wait + timeout * self.extra_election_timeouts()
     }
 
     /// Returns `true` if there was no contact yet, or none for as long as the patience.
@@ -167,8 +171,8 @@ impl Common {
     /// Records a contact with a leader, and the silence that it ends.
     #[inline]
     pub(super) fn end_leader_silence(&mut self) {
-        let leader_contact = self.patience.leader_contact.replace(self.now);
-        self.record_silence(leader_contact);
+        let silent_since = self.patience.leader_silent_since.replace(self.now);
+        self.record_silence(silent_since);
     }
 
     /// Records a silence that ends now: of the leader, or of a voter that this node leads. It counts only
@@ -255,7 +259,7 @@ impl Raft {
         let is_patient = common.patience.timeout > timeout;
         mutate!(is_patient, PatientWithAYieldingLeader => false);
         if is_patient {
-            let wait = common.prng.once_to_twice(timeout) + timeout * common.election_delay();
+            let wait = common.prng.once_to_twice(timeout) + timeout * common.extra_election_timeouts();
             common.election.election_at = common.election.election_at.min(common.now + wait);
         }
     }
@@ -263,8 +267,8 @@ impl Raft {
     /// Ends the silence of the previous leader, and raises the patience if this node had stepped down too
     /// early (rule 2).
     pub(super) fn on_election_won(&mut self) {
-        let leader_contact = self.common.patience.leader_contact.take();
-        self.common.record_silence(leader_contact);
+        let silent_since = self.common.patience.leader_silent_since.take();
+        self.common.record_silence(silent_since);
         let Common { patience, now, .. } = &mut self.common;
         let time_out_of_office = patience.lost_quorum_at.take().map(|at| now.since(at));
         let was_false_alarm =

@@ -3,12 +3,12 @@
 //! `progress.rs` has the state of each follower, and `pacing.rs` decides which followers may wait.
 
 use crate::mutants::{mutate, want_small_batches};
-use crate::raft::commit_message::is_awaited;
+use crate::raft::commit_message::needs_commit_at_once;
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::message::{Append, AppendHeader, LeaderMessage, Outgoing};
 use crate::raft::progress::{InFlight, Progress, Replication};
-use crate::types::entry::{MAX_BATCH_ENTRIES, that_fit_a_batch};
+use crate::types::entry::{MAX_BATCH_ENTRIES, count_fitting_batch};
 use crate::types::{ClusterId, EntryId, Index, MAX_BATCH, earlier};
 
 impl Leader {
@@ -16,26 +16,29 @@ impl Leader {
     /// the commit index.
     pub(super) fn replicate(&mut self, common: &mut Common) {
         let configuration = common.configuration().entry();
-        let log = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
+        let cluster = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
         let last = common.log.last().index;
         self.pacing.due_at = None;
-        let header = AppendHeader { term: common.term, log, configuration, commit: common.commit };
+        let header = AppendHeader { term: common.term, log: cluster, configuration, commit: common.commit };
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
             let progress = &mut follower.progress;
             if progress.was_sent(last) {
                 continue;
             }
-            if self.pacing.holds(progress, last, common.now)
+            // Entries for a follower that commits do not need may wait, unless a leadership transfer or the follower
+            // itself needs them now. `hold_if_spare` sets `held_until`.
+            if self.pacing.hold_if_spare(progress, last, common.now)
                 && self.transfer.is_none()
-                && !is_awaited(common, peer, progress, self.commit_messages.awaited)
+                && !needs_commit_at_once(common, peer, progress, self.commit_messages.awaited_by_all)
             {
                 self.pacing.due_at =
                     earlier(self.pacing.due_at, progress.held_until.filter(|at| *at > common.now));
                 continue;
             }
-            while let Some((append, entries)) = next_append(progress, common, &header) {
+            while let Some((append, entry_count)) = next_append(progress, common, &header) {
                 common.metrics.append_entries_sent += 1;
-                common.send(peer.clone(), Outgoing::LeaderMessage(LeaderMessage::Append(append), entries));
+                common
+                    .send(peer.clone(), Outgoing::LeaderMessage(LeaderMessage::Append(append), entry_count));
             }
             if progress.was_sent(last) {
                 progress.held_until = None;
@@ -57,27 +60,28 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
     };
     let prev = Index(from.0 - 1);
     let Some(term) = common.log.term(prev) else {
+        // `prev` was compacted, so the follower needs a snapshot.
         progress.replication = Replication::Snapshot { last: EntryId::default() };
         return None;
     };
     let prev = EntryId { index: prev, term };
     let fitting = common.log.batch(from, max_batch_bytes(common));
-    // Only membership entries count as more than one.
+    // A membership entry is large when it is decoded, so it counts as several entries towards `MAX_BATCH_ENTRIES`.
     let max_entries =
-        if common.has_members_from(from) { that_fit_a_batch(fitting.clone()) } else { MAX_BATCH_ENTRIES };
-    let mut entries = 0;
+        if common.has_members_from(from) { count_fitting_batch(fitting.clone()) } else { MAX_BATCH_ENTRIES };
+    let mut entry_count = 0;
     let mut size = 0;
     for entry in fitting.take(max_entries) {
-        entries += 1;
+        entry_count += 1;
         size += entry.len();
     }
-    if entries == 0 && from <= last {
-        // Entries that were compacted cannot be sent.
+    if entry_count == 0 && from <= last {
+        // The log no longer has the entry `from`. The check of `prev` above rules that out, unless a mutant is active.
         return None;
     }
-    let sent_up_to = Index(prev.index.0 + entries as u64);
+    let sent_up_to = Index(prev.index.0 + entry_count as u64);
     debug_assert!(sent_up_to <= last, "the next index is at most one after the log");
-    debug_assert!(entries <= MAX_BATCH_ENTRIES, "an append fits a frame");
+    debug_assert!(entry_count <= MAX_BATCH_ENTRIES, "an append fits a frame");
     let sent = InFlight { sent: progress.sent(common.now), last: sent_up_to, bytes: size };
     match &mut progress.replication {
         Replication::Probe { asked, .. } => *asked = Some(sent),
@@ -89,7 +93,7 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
         Replication::Snapshot { .. } => {}
     }
     progress.sent_commit = progress.sent_commit.max(header.commit.min(sent_up_to));
-    Some((header.after(prev), entries))
+    Some((header.after(prev), entry_count))
 }
 
 /// Returns `true` if a follower with this many unacknowledged bytes may get another append.
@@ -103,6 +107,7 @@ fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
 /// Returns the size limit of one append. The window limits it, so that the memory for one peer is bounded.
 #[inline]
 fn max_batch_bytes(common: &Common) -> usize {
+    // Only for two mutants, which need one entry in each append.
     if want_small_batches() {
         return 0;
     }

@@ -42,7 +42,7 @@ impl Leader {
         let Some(previous) = self.remove_follower(peer) else { return };
         if common.configuration().counts(peer, previous.progress.incarnation) {
             let last_contact = previous.progress.last_contact.unwrap_or(self.elected_at);
-            self.replaced_last_contact.insert(peer.clone(), last_contact);
+            self.old_incarnation_contact.insert(peer.clone(), last_contact);
         }
     }
 
@@ -79,6 +79,6 @@ impl Leader {
             }
             Some(_) | None => false,
         };
-        common.configuration().is_majority(0, holds_committed)
+        common.configuration().is_majority(holds_committed)
     }
 }

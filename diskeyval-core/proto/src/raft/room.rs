@@ -49,7 +49,7 @@ impl Common {
     }
 
     /// Returns by how many election timeouts this node delays its elections.
-    pub(super) fn election_delay(&self) -> u32 {
+    pub(super) fn extra_election_timeouts(&self) -> u32 {
         if self.election.steps_aside || self.may_hold_rejected_writes() {
             DELAY_AFTER_STUCK
         } else if self.is_full() && self.has_room_elsewhere() {
@@ -67,7 +67,7 @@ impl Common {
         }
         let has_room =
             |id: &NodeId| if *id == self.id { !self.is_full() } else { !self.peers.full.contains(id) };
-        self.configuration().is_majority(0, has_room)
+        self.configuration().is_majority(has_room)
     }
 }
 
@@ -77,7 +77,11 @@ impl Leader {
     pub(super) fn transfer_if_full(&mut self, common: &mut Common) {
         let is_pause_over =
             common.now.since(self.stable_since) >= common.preference.pause(common.settings.election_timeout);
-        if !common.is_full() || !is_pause_over || self.transfer.is_some() || !common.log.is_bootstrapped() {
+        if !common.is_full()
+            || !is_pause_over
+            || self.transfer.is_some()
+            || !common.log.has_entry_after_genesis()
+        {
             return;
         }
         let linked = |follower: &&Follower| follower.linked;
@@ -107,7 +111,7 @@ impl Leader {
         };
         common.log.last().index > common.commit
             && common.now.since(self.last_progress_at) >= common.patience.timeout * STUCK_TIMEOUTS
-            && common.configuration().is_majority(0, |id| *id != common.id && has_recent_contact(id))
+            && common.configuration().is_majority(|id| *id != common.id && has_recent_contact(id))
     }
 }
 

@@ -21,7 +21,7 @@ impl Leader {
     /// next membership change, requested or needed.
     pub(super) fn bootstrap_or_change_members(&mut self, common: &mut Common) {
         debug_assert!(self.transfer.is_none(), "the members do not change during a leadership transfer");
-        if self.change.is_none() && self.seats_in_order == Some(common.configuration().entry()) {
+        if self.change.is_none() && self.seats_checked_for == Some(common.configuration().entry()) {
             debug_assert!(
                 matches!(common.configuration(), Configuration::Seats(_, members) if self.needed_change(common, members).is_none()),
                 "a seat needs a change though no link came up since the last look"
@@ -29,12 +29,12 @@ impl Leader {
             return;
         }
         let is_ready = self.is_established(common);
-        mutate!(is_ready, FillsSeatBeforeOwnCommit => is_ready || common.log.is_bootstrapped());
+        mutate!(is_ready, FillsSeatBeforeOwnCommit => is_ready || common.log.has_entry_after_genesis());
         mutate!(is_ready, ReturnsTooLate => is_ready || self.can_undo_change(common));
         if !is_ready {
             return;
         }
-        if !common.log.is_bootstrapped() {
+        if !common.log.has_entry_after_genesis() {
             self.append(common, Payload::Noop);
             self.raise_level(common);
             return;
@@ -59,7 +59,7 @@ impl Leader {
             }
             None => {
                 let is_in_order = is_voter && self.is_in_order(members);
-                self.seats_in_order = is_in_order.then_some(entry);
+                self.seats_checked_for = is_in_order.then_some(entry);
                 None
             }
             needed => needed,
@@ -121,7 +121,7 @@ impl Leader {
 
     /// Returns `true` if another incarnation is admitted, and silent.
     fn is_replaceable(&self, common: &Common, seat: &Seat, next: Incarnation) -> bool {
-        seat.bound.is_some_and(|bound| bound != next) && self.is_replaced_silent(common, &seat.id)
+        seat.bound.is_some_and(|bound| bound != next) && self.is_old_incarnation_silent(common, &seat.id)
     }
 
     /// Returns the first seat that fulfils `is_wanted`, with its linked incarnation, if that fulfils

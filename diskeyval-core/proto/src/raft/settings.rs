@@ -17,10 +17,12 @@ pub(super) struct RaftSettings {
     pub(super) log_bytes: usize,
     /// How long a leader may rely on a confirmed round of heartbeats; `None` without leases.
     pub(super) lease: Option<Duration>,
-    /// Whether a leader raises the level to 2 before any write needs that.
+    /// Whether a leader enables batches (`Level::Two` of the log, see `levels.rs`) before any write
+    /// needs them.
     pub(super) raises_level: bool,
-    /// Whether a new follower may have got the log as an observer.
-    pub(super) has_observers: bool,
+    /// Whether the cluster may have observers: nodes outside the membership that already hold most of the log
+    /// when they become followers.
+    pub(super) may_have_observers: bool,
 }
 
 impl RaftSettings {
@@ -33,7 +35,7 @@ impl RaftSettings {
             log_bytes: settings.limits.log_bytes,
             lease: settings.lease,
             raises_level: settings.discovery.is_some() && !settings.hold_level,
-            has_observers: settings.discovery.is_some(),
+            may_have_observers: settings.discovery.is_some(),
         }
     }
 }

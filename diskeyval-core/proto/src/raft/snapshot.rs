@@ -77,18 +77,18 @@ impl Raft {
 
     /// Returns the followers that need a snapshot, and the last entry of the one that is being sent (zero:
     /// none yet).
-    pub(crate) fn lagging(&self) -> impl Iterator<Item = (&NodeId, Incarnation, EntryId)> {
+    pub(crate) fn followers_needing_snapshot(&self) -> impl Iterator<Item = (&NodeId, Incarnation, EntryId)> {
         let leader = match &self.role {
             Role::Leader(leader) => Some(leader),
             Role::Follower | Role::Candidate(_) => None,
         };
-        leader.into_iter().flat_map(|leader| leader.lagging())
+        leader.into_iter().flat_map(|leader| leader.followers_needing_snapshot())
     }
 
     /// Returns `true` if any follower needs a snapshot. Every turn asks this.
     #[inline]
     pub(crate) fn has_lagging(&self) -> bool {
-        matches!(&self.role, Role::Leader(leader) if leader.lagging().next().is_some())
+        matches!(&self.role, Role::Leader(leader) if leader.followers_needing_snapshot().next().is_some())
     }
 
     /// Returns the followers in a snapshot transfer, and the learners that receive the log up to their
@@ -108,7 +108,7 @@ impl Raft {
 
     /// Returns `true` if a follower needs a snapshot.
     pub(crate) fn is_lagging(&self, peer: &NodeId) -> bool {
-        self.lagging().any(|(lagging, ..)| lagging == peer)
+        self.followers_needing_snapshot().any(|(lagging, ..)| lagging == peer)
     }
 
     /// Sets the snapshot that is being sent to a follower. Zero means that the previous one is of no use.
@@ -152,7 +152,7 @@ impl Raft {
         if !has_all {
             return false;
         }
-        common.acknowledge(last.index);
+        common.set_pending_ack(last.index);
         common.raise_commit(last.index);
         debug_assert!(common.commit >= last.index, "a skipped snapshot holds only committed entries");
         true
@@ -184,8 +184,8 @@ impl Raft {
     }
 
     /// Returns the last log entry that an earlier run of this node has stored.
-    pub(crate) fn recalled(&self) -> Index {
-        self.common.disk.recalled
+    pub(crate) fn last_restored(&self) -> Index {
+        self.common.disk.last_restored
     }
 }
 

@@ -496,7 +496,7 @@ fn a_leader_that_cannot_replicate_steps_down_and_delays_its_elections() {
         // Two of three nodes are a majority without the leader, one is not.
         assert_eq!(raft.is_leader(), others.len() == 1, "{others:?}");
         if !raft.is_leader() {
-            assert!(raft.common.election_delay() > 2, "{others:?}");
+            assert!(raft.common.extra_election_timeouts() > 2, "{others:?}");
         }
     }
 }

@@ -152,7 +152,7 @@ impl Leader {
             transfer.requesters.push(requester);
             return Ok(());
         }
-        if !common.log.is_bootstrapped() {
+        if !common.log.has_entry_after_genesis() {
             return Err(TransferError::NotLeader);
         }
         let to = match to {
@@ -254,7 +254,7 @@ impl Leader {
         if !is_stable
             || self.transfer.is_some()
             || !self.is_established(common)
-            || !common.log.is_bootstrapped()
+            || !common.log.has_entry_after_genesis()
         {
             return;
         }

@@ -1,6 +1,6 @@
 //! Limits the bytes of snapshots that one turn of the engine sends, to all receivers together. The rest waits for the
-//! next turn, which follows at once. So heartbeats and answers pass in between, and the windows of distant receivers
-//! still fill.
+//! next turn, which follows at once. So heartbeats and answers pass in between, and a receiver with a long round trip
+//! still gets a full send window.
 
 use bytes::Bytes;
 
@@ -13,7 +13,7 @@ pub(crate) struct Allowance {
     bytes_per_turn: usize,
     /// What the current turn may still send.
     bytes_left: usize,
-    /// A chunk had to wait in this turn. Set by `has_room`.
+    /// A chunk had to wait in this turn. Set by `may_send_or_defer`.
     has_deferred_work: bool,
 }
 
@@ -32,7 +32,7 @@ impl Allowance {
 
     /// Returns `true` if this turn may send another chunk, and otherwise makes the next turn due at once. Call it only
     /// if a chunk is ready to be sent.
-    pub(crate) fn has_room(&mut self) -> bool {
+    pub(crate) fn may_send_or_defer(&mut self) -> bool {
         if self.bytes_left == 0 {
             self.has_deferred_work = true;
         }

@@ -226,7 +226,7 @@ impl Compaction {
         }
         self.touched_bytes_at_start = kv.touched();
         self.written = None;
-        raft.store_mut().admit_level(snapshot.machine.level());
+        raft.store_mut().require_format_for(snapshot.machine.level());
         raft.store_mut().begin_snapshot(last);
         match raft.storage() {
             StorageKind::Memory => {

@@ -111,8 +111,10 @@ impl Transfers {
 
     fn send_chunks(&mut self, now: Instant, frozen: &mut Frozen, raft: &mut Raft, kv: &Machine) {
         self.drop_abandoned(now, raft);
-        let mut lagging: Vec<_> =
-            raft.lagging().map(|(id, incarnation, last)| (id.clone(), incarnation, last)).collect();
+        let mut lagging: Vec<_> = raft
+            .followers_needing_snapshot()
+            .map(|(id, incarnation, last)| (id.clone(), incarnation, last))
+            .collect();
         let next = lagging
             .iter()
             .position(|(id, ..)| Some(id) == self.last_served.as_ref())
@@ -132,7 +134,7 @@ impl Transfers {
             if is(Mutant::AllowanceForEachFollower) {
                 self.allowance.renew();
             }
-            while outgoing.can_advance(self.window) && self.allowance.has_room() {
+            while outgoing.can_advance(self.window) && self.allowance.may_send_or_defer() {
                 if !outgoing.awaits_answer() {
                     outgoing.last_answer = now;
                 }

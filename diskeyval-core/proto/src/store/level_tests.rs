@@ -27,7 +27,7 @@ fn an_entry_of_level_2_is_written_after_the_format() {
     let _ = store.record(|| Record::Entry { index: Index(1), bytes: b"an entry".as_slice().into() });
     folder.settle(&mut store);
     assert_eq!(formats(&folder), [1, 1]);
-    store.admit_level(Level::Two);
+    store.require_format_for(Level::Two);
     let _ = store.record(|| Record::Entry { index: Index(2), bytes: MARK.into() });
     let mut is_written = false;
     loop {
@@ -57,7 +57,7 @@ fn a_state_of_level_2_is_written_after_the_format() {
     let mut folder = Folder::default();
     let mut store = folder.open(origin(), Duration::MAX);
     folder.settle(&mut store);
-    store.admit_level(Level::Two);
+    store.require_format_for(Level::Two);
     store.begin_snapshot(EntryId::new(1, 1));
     assert_eq!(store.snapshot_room(), 0);
     folder.settle(&mut store);

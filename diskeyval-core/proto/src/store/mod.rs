@@ -146,7 +146,7 @@ impl Store {
 
     /// Prepares for entries or a state of this level. On a disk, nothing more is written before the directory has the format
     /// that tells older programs to leave it alone.
-    pub(crate) fn admit_level(&mut self, level: Level) {
+    pub(crate) fn require_format_for(&mut self, level: Level) {
         if let Some(wal) = &mut self.wal {
             wal.require_format(level.disk_format());
         }

@@ -479,7 +479,7 @@ fn weight(entry: &[u8]) -> usize {
 }
 
 /// Returns how many of these entries fit into one frame.
-pub(crate) fn that_fit_a_batch<'e>(entries: impl Iterator<Item = &'e Bytes>) -> usize {
+pub(crate) fn count_fitting_batch<'e>(entries: impl Iterator<Item = &'e Bytes>) -> usize {
     let mut room = MAX_BATCH_ENTRIES;
     let fits = |entry: &Bytes| {
         room = room.checked_sub(weight(entry))?;
@@ -651,7 +651,7 @@ mod tests {
             assert_eq!(batch(&payload, most), Ok(most));
             assert_eq!(batch(&payload, most + 1), Err(NotAnEntry));
             let entry = Entry::new(Term(u64::MAX), payload).bytes;
-            assert_eq!(that_fit_a_batch(core::iter::repeat_n(&entry, most + 1)), most);
+            assert_eq!(count_fitting_batch(core::iter::repeat_n(&entry, most + 1)), most);
         }
     }
 

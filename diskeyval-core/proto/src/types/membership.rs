@@ -201,16 +201,22 @@ impl<'c> Configuration<'c> {
         self.names().count()
     }
 
-    /// Returns `true` if the given voters, with `extra` more in each set, are a majority of every set.
-    pub(crate) fn is_majority(self, extra: usize, is_among: impl Fn(&NodeId) -> bool) -> bool {
+    /// Returns `true` if the given voters are a majority of every set.
+    #[inline]
+    pub(crate) fn is_majority(self, is_among: impl Fn(&NodeId) -> bool) -> bool {
+        self.is_majority_with(0, is_among)
+    }
+
+    /// Returns `true` if the given voters, with `extra` more in each set, are a majority of every set. Only mutants add voters.
+    pub(crate) fn is_majority_with(self, extra: usize, is_among: impl Fn(&NodeId) -> bool) -> bool {
         let has_majority =
-            |half: VoterSet<'_>| half.names().filter(|id| is_among(id)).count() + extra >= half.quorum();
+            |set: VoterSet<'_>| set.names().filter(|id| is_among(id)).count() + extra >= set.quorum();
         self.voter_sets().all(has_majority)
     }
 
     /// Returns `true` if votes and acknowledgements of this incarnation count.
     pub(crate) fn counts(self, id: &NodeId, incarnation: Incarnation) -> bool {
-        self.voter_sets().any(|half| half.counts(id, incarnation))
+        self.voter_sets().any(|set| set.counts(id, incarnation))
     }
 
     /// Returns `true` if this is the id of a member, whatever its role and incarnation.

@@ -59,7 +59,7 @@ impl Autopilot {
         let grace = self.discovery.as_ref().and_then(|discovery| discovery.stop_grace).unwrap_or(limit);
         let handover = Handover::new(departure, self.ending_since.unwrap_or(node.now), limit, grace);
         self.check_at = Some(node.now);
-        Some(Ending { handover, tickets: vec![asker], leases_end_by })
+        Some(Ending { handover, stop_requests: vec![asker], leases_end_by })
     }
 
     /// Returns `true` if this node is the only member, and no other replica can appear.
@@ -173,7 +173,7 @@ impl Autopilot {
         let has_successor = members.learners.iter().chain(new_voters).any(can_take_data);
         mutate!(has_successor, NewVoterIsNoSuccessor => members.learners.iter().any(can_take_data));
         mutate!(has_successor, LastHolderWaitsForNobody => true);
-        has_successor && configuration.is_majority(0, |id| *id == node.own.id || node.transport.is_linked(id))
+        has_successor && configuration.is_majority(|id| *id == node.own.id || node.transport.is_linked(id))
     }
 
     /// Takes the steps that are due. Returns `true` once the handover is over.

@@ -97,7 +97,7 @@ impl Feeds {
     /// Returns the next bytes of a snapshot, and whether these are the last; `None` if they have to wait for the next turn. If the
     /// memory of the state is corrupted, the observer finds the snapshot incomplete, and asks another member.
     fn next_chunk(&mut self, conn: ConnId) -> Option<(Bytes, bool)> {
-        if !self.allowance.has_room() {
+        if !self.allowance.may_send_or_defer() {
             return None;
         }
         let encode = |encoder: &mut Encoder| {

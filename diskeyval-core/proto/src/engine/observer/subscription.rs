@@ -1,5 +1,14 @@
-//! The observer's side of its connection to a member. It moves the *feed*, the committed entries and snapshots that the member
-//! sends, into the log, and passes answers on in their order.
+//! The observer's side of its connection to a member.
+//!
+//! An *observer* is a node outside the membership. It connects to one member as a client does, and that member sends it the *feed*: the
+//! committed entries, or a snapshot. The observer stores and applies them, and sends its own requests through the same member.
+//!
+//! 1. Entries wait in a *backlog* while the disk is busy. Other messages wait there until the entries before them are applied, so an
+//!    answer never overtakes the entries that it reflects.
+//! 2. A member sends `LedBy` after all entries that it has applied. So the first `LedBy` that names a leader also means that the
+//!    observer has *caught up*.
+//! 3. An *inquiry* is a subscription without a feed. It only fetches a current status, from which a node with damaged files, or whose
+//!    cluster is gone, decides whether to *reset*: to set its data aside, and start again empty (`observer.rs`).
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -32,23 +41,26 @@ const STATUS_QUESTION: u64 = 0;
 /// this id.
 const READ_BEFORE_STATUS_QUESTION: u64 = u64::MAX;
 
+/// The connection of an observer to one member after another, and what has arrived on it.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Subscription {
     /// The observed cluster.
     pub(super) cluster: ClusterId,
     /// The client connection to a member of that cluster.
     pub(super) uplink: Uplink,
-    /// This is an *inquiry*: the node wants no entries, only a current status, to decide about its reset.
+    /// Whether this is an inquiry (rule 3).
     pub(super) is_inquiry: bool,
+    /// What has arrived, and is not stored or handled yet (rule 1).
     backlog: Backlog,
     /// The entry after which the feed was last requested.
     requested_after: Index,
-    /// The uncommitted end of this node's log differs from the log of a member, or is longer.
-    has_conflicting_tail: bool,
-    /// The receipt for the log as it was when it had caught up with the present member.
+    /// Set once the uncommitted end of this node's log has differed from the log of a member, or was longer. Every later feed
+    /// starts at the commit index.
+    distrusts_log_tail: bool,
+    /// Set when the log has caught up with the present member (rule 2). The receipt shows when those entries are durable.
     caught_up: Option<Receipt>,
-    /// The leader and the term that a member has last named, and when the log last was current.
-    leader: Option<(Option<NodeId>, Term, Instant)>,
+    /// The last `LedBy` of a member.
+    leader: Option<KnownLeader>,
     /// The last status that a member has sent.
     status: Option<ClientReply>,
     /// When the status is next requested.
@@ -56,6 +68,15 @@ pub(super) struct Subscription {
     /// The description of this replica that the member has. `None`: the release of the member accepts no
     /// description.
     sent_description: Option<Description>,
+}
+
+/// The leader and the term that a member has named.
+#[derive(Clone, Debug, Hash)]
+struct KnownLeader {
+    id: Option<NodeId>,
+    term: Term,
+    /// The last time at which the observer was connected and had caught up.
+    current_at: Instant,
 }
 
 /// The parts of a node that its subscription uses.
@@ -80,7 +101,7 @@ impl Subscription {
             is_inquiry,
             backlog: Backlog::default(),
             requested_after: Index(0),
-            has_conflicting_tail: false,
+            distrusts_log_tail: false,
             caught_up: None,
             leader: None,
             status: None,
@@ -91,8 +112,8 @@ impl Subscription {
 
     /// Returns the leader and its term as the member knows them. They stay for `grace` while the observer moves to another member.
     pub(super) fn leader(&self, now: Instant, grace: Duration) -> Option<(Option<&NodeId>, Term)> {
-        let (leader, term, current_at) = self.leader.as_ref()?;
-        (self.caught_up.is_some() || now.since(*current_at) < grace).then_some((leader.as_ref(), *term))
+        let KnownLeader { id, term, current_at } = self.leader.as_ref()?;
+        (self.caught_up.is_some() || now.since(*current_at) < grace).then_some((id.as_ref(), *term))
     }
 
     /// Returns `true` if the log has caught up with the member, and is durable up to there.
@@ -100,7 +121,7 @@ impl Subscription {
         self.caught_up.as_ref().is_some_and(|receipt| raft.store().durable().covers(receipt))
     }
 
-    /// Returns `true` if this node's disk holds the feed up. Another member would not help then.
+    /// Returns `true` if the feed waits for this node's disk. Another member would not help then.
     pub(super) fn waits_for_disk(&self, is_installing: bool) -> bool {
         is_installing || self.backlog.has_entries()
     }
@@ -113,7 +134,7 @@ impl Subscription {
     /// again: if that is the same at the member, so is the whole log.
     fn resume_after(&self, raft: &Raft) -> Index {
         let last = raft.log().last().index;
-        if last == Index(0) || !raft.is_bootstrapped() || self.has_conflicting_tail {
+        if last == Index(0) || !raft.is_bootstrapped() || self.distrusts_log_tail {
             return raft.commit();
         }
         let after = raft.commit().max(Index(last.0 - 1));
@@ -127,6 +148,7 @@ impl Subscription {
             self.requested_after = self.resume_after(node.raft);
         }
         let cluster = self.cluster;
+        // No log reaches the highest valid index, so an inquiry gets no entries.
         let after = if self.is_inquiry { Index::MAX_KEPT } else { self.requested_after };
         let hello = || ClientMessage::Observe { versions: CLIENT_VERSIONS, cluster, after };
         self.uplink.take_input(input, hello, node.requests)
@@ -136,7 +158,7 @@ impl Subscription {
     pub(super) fn receive(&mut self, conn: ConnId, node: &mut Subscriber<'_>) -> Option<Snapshot> {
         loop {
             let message = self.uplink.next_message(conn)?;
-            match message.and_then(|message| self.receive_message(conn, message, node)) {
+            match message.and_then(|message| self.on_arrival(conn, message, node)) {
                 Ok(None) => {}
                 Ok(snapshot) => return snapshot,
                 Err(why) => self.uplink.disconnect(conn, why, node.requests),
@@ -146,7 +168,7 @@ impl Subscription {
 
     /// Handles one message, or queues it in the backlog. Returns the snapshot that it completes, if any. An
     /// error closes the connection.
-    fn receive_message(
+    fn on_arrival(
         &mut self,
         conn: ConnId,
         message: ClientMessage,
@@ -155,6 +177,7 @@ impl Subscription {
         let is_up = self.uplink.is_up(conn);
         match message {
             ClientMessage::Welcome { cluster, members, version } if !is_up && cluster == self.cluster => {
+                // A member that accepts descriptions begins with an empty one.
                 self.sent_description = (version >= REPLICAS).then(Description::default);
                 self.backlog = Backlog::after(self.requested_after);
                 self.caught_up = None;
@@ -162,6 +185,7 @@ impl Subscription {
                 self.uplink.connected(conn, members, node.requests);
             }
             message if !is_up => self.uplink.receive(conn, message, node.requests)?,
+            // This node does not read the feed as fast as it arrives.
             _ if self.backlog.bytes() > node.backlog_limit => return Err(CloseReason::NotReading),
             ClientMessage::Entries { .. } | ClientMessage::State { .. } | ClientMessage::LedBy { .. }
                 if self.is_inquiry => {}
@@ -175,7 +199,7 @@ impl Subscription {
                     node.raft.raise_term(entry.term)?;
                 }
                 self.backlog.push_entries(first, entries)?;
-                // Later on, only answers count: a member that lags sends entries, too.
+                // Entries show that the member serves, but only until the observer has caught up: a lagging member sends some, too.
                 if self.caught_up.is_none() {
                     self.uplink.was_served();
                 }
@@ -190,6 +214,7 @@ impl Subscription {
                 node.raft.raise_term(snapshot.last.term)?;
                 return Ok(Some(snapshot));
             }
+            // The member has sent all that it has (rule 2), and that does not reach the end of this node's log.
             ClientMessage::LedBy { id: Some(_), .. }
                 if !node.is_installing && self.backlog.has_gap(node.raft) =>
             {
@@ -214,9 +239,9 @@ impl Subscription {
         }
     }
 
-    /// Lets the next connection begin at the commit index. Returns the reason to close this one.
+    /// Lets the next connection begin at the commit index. Returns the reason to close this one: it is replaced by the next.
     fn distrust_log_tail(&mut self) -> CloseReason {
-        self.has_conflicting_tail = true;
+        self.distrusts_log_tail = true;
         self.backlog = Backlog::default();
         CloseReason::Replaced
     }
@@ -226,15 +251,15 @@ impl Subscription {
         let mut result = self.store(node);
         let mut status = None;
         if self.caught_up.is_some()
-            && let Some((.., current_at)) = &mut self.leader
+            && let Some(leader) = &mut self.leader
         {
-            *current_at = node.now;
+            leader.current_at = node.now;
         }
         if let Some(conn) = self.uplink.conn() {
             while result.is_ok()
                 && let Some(message) = self.backlog.next_message(node.applied)
             {
-                match self.handle_message(conn, message, node) {
+                match self.handle_queued_message(conn, message, node) {
                     Ok(None) => {}
                     Ok(Some(received)) => status = Some(received),
                     Err(why) => result = Err(why),
@@ -257,17 +282,18 @@ impl Subscription {
 
     /// Handles a message from the backlog, once the entries before it are applied. Returns the status of the
     /// member if the message carries it.
-    fn handle_message(
+    fn handle_queued_message(
         &mut self,
         conn: ConnId,
         message: ClientMessage,
         node: &mut Subscriber<'_>,
     ) -> Result<Option<Status>, CloseReason> {
         match message {
+            // A member without a leader may lag itself, so the observer cannot catch up with it.
             ClientMessage::LedBy { id: None, .. } if self.caught_up.is_none() => {}
-            ClientMessage::LedBy { id: leader, term } => {
+            ClientMessage::LedBy { id, term } => {
                 self.caught_up.get_or_insert_with(|| node.raft.log_receipt());
-                self.leader = Some((leader, term, node.now));
+                self.leader = Some(KnownLeader { id, term, current_at: node.now });
             }
             ClientMessage::Answer { question: STATUS_QUESTION, answer: Ok(reply), .. } => {
                 self.status = Some(reply);
@@ -277,7 +303,7 @@ impl Subscription {
                 self.ask(STATUS_QUESTION, ClientQuestion::Status)
             }
             ClientMessage::Answer { question, applied, answer } => {
-                self.uplink.note_answer(applied, &answer);
+                self.uplink.record_answer(applied, &answer);
                 node.requests.question_answered(question, answer.is_ok().then_some(Index(applied)));
             }
             other => self.uplink.receive(conn, other, node.requests)?,
@@ -289,13 +315,13 @@ impl Subscription {
         self.uplink.send(ClientMessage::Ask { question, within: ANSWER_TIMEOUT_MS, seen: 0, what });
     }
 
-    /// Lets the member confirm a read of its own. The entries up to then arrive before its answer.
+    /// Asks the member for a read of no keys, as a barrier: the answer follows all entries up to the read index.
     fn ask_for_read(&mut self, question: u64, read: Read) {
         self.ask(question, ClientQuestion::Keys { keys: Vec::new(), read: read.into() });
     }
 
-    /// Returns what the observer expects of a member; `None` if it needs none now. It always waits for entries, so it soon notices a
-    /// member that has vanished.
+    /// Returns what the observer waits for, which sets the timeouts of its connection. That is at least news, so that a silent member is
+    /// noticed. Returns `None` while the observer is disconnected and waits for its disk: then it needs no member.
     fn waiting(&self, requests: &PendingRequests, is_installing: bool) -> Option<Waiting> {
         if self.waits_for_disk(is_installing) {
             self.uplink.is_connected().then_some(Waiting::ForNews)

@@ -20,7 +20,7 @@ pub(in crate::engine) enum Phase {
     /// Leadership is being transferred and the log is being sealed. Then the node stops.
     Stopping {
         /// The requests to stop, which are answered then.
-        tickets: Vec<Asker>,
+        stop_requests: Vec<Asker>,
         /// When the node stops without waiting any longer.
         give_up_at: Instant,
     },
@@ -37,7 +37,7 @@ pub(in crate::engine) enum Phase {
 pub(in crate::engine) struct Ending {
     pub(in crate::engine) handover: Handover,
     /// The requests to stop.
-    pub(in crate::engine) tickets: Vec<Asker>,
+    pub(in crate::engine) stop_requests: Vec<Asker>,
     /// Until when the handover waits for the leases of the program to end.
     pub(in crate::engine) leases_end_by: Instant,
 }
@@ -93,8 +93,8 @@ impl Phase {
     /// Returns the requests to stop that wait in this phase.
     pub(in crate::engine) fn into_stop_requests(self) -> Vec<Asker> {
         match self {
-            Phase::HandingOver(ending) => ending.tickets,
-            Phase::Stopping { tickets, .. } => tickets,
+            Phase::HandingOver(ending) => ending.stop_requests,
+            Phase::Stopping { stop_requests, .. } => stop_requests,
             Phase::Opening(_) | Phase::Serving | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
                 Vec::new()
             }

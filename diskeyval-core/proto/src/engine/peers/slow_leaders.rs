@@ -9,13 +9,15 @@
 //!    that, the other members close their links to it: the messages queued there would keep them following it.
 //! 4. A snapshot transfer to a new member fills the uplink of any leader, and would start again under the next
 //!    one. So while the leader reports that a snapshot transfer advances, it yields only if calls keep failing.
-//!    - A transfer to a stuck receiver sends no bytes, and is no excuse.
-//!    - Nor is a transfer that the writes outrun (`snapshot_transfers.rs`), once round trips take an election
-//!      timeout.
-//!    - A transfer delays the leader's reports to its receiver. So a member that receives a snapshot, or does
-//!      not vote, assumes that a transfer is in progress.
-//! 5. A loaded leader always looks worse than idle followers. So each time a leader yields, the voters wait
-//!    longer before they demand that of the next one.
+//!    - A snapshot transfer to a stuck receiver sends no bytes, and is no excuse.
+//!    - A snapshot transfer that is slower than new writes arrive (`snapshot_transfers.rs`) is no excuse either,
+//!      once round trips take an election timeout.
+//!    - The snapshot delays the leader's reports to its receiver. So a member that receives a snapshot, or does
+//!      not vote, assumes that a snapshot transfer is in progress.
+//! 5. A loaded leader always looks worse than idle followers. So each time a leader yields, the voters back off:
+//!    they wait longer before they demand that of the next one. During that wait, a complaint has the urgency
+//!    `Patient`, and only shows in the status. After it, the urgency is `Due`: the leader has to yield. The highest
+//!    urgency is `CallsFail` (rules 2 and 4).
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
 
@@ -47,7 +49,7 @@ const SEVERE_COMPLAINT_TIMEOUTS: u32 = 20;
 
 /// Election timeouts until a snapshot transfer without reports counts as ended. Two intervals between
 /// reports are added.
-const TRANSFER_REPORT_TIMEOUTS: u32 = 20;
+const SNAPSHOT_REPORT_TIMEOUTS: u32 = 20;
 
 /// Election timeouts that a follower gives its leader to yield, before it closes the link.
 const YIELD_TIMEOUTS: u32 = 3;
@@ -64,7 +66,7 @@ pub(in crate::engine) struct SlowLeaders {
     /// The measurements of this node, which decide whether it complains.
     round_trips: RoundTrips,
     /// When this node next times its round trips. `None` on the leader, which measures nothing.
-    next_round_at: Option<Instant>,
+    next_measurement_at: Option<Instant>,
     /// The last complaint of each voter about `leader`, this node's included.
     complaints: SmallMap<NodeId, ReceivedComplaint>,
     /// The snapshot transfers that this node sends.
@@ -72,10 +74,19 @@ pub(in crate::engine) struct SlowLeaders {
     /// Until when the last severe complaint counts. Set when a reported round trip reaches the election
     /// timeout.
     severe_complaint_until: Instant,
-    /// The earliest time for the next step of replacing the leader. `None` until the first step of the term.
-    next_step_at: Option<Instant>,
+    /// How far this node has come with replacing `leader`.
+    replacement: Replacement,
     /// The last leader of which a majority has complained, with the latest complaint, for the status.
     last_slow_leader: Option<(NodeId, ReceivedComplaint)>,
+}
+
+/// The progress of replacing a slow leader, which takes two steps (rule 3).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+enum Replacement {
+    #[default]
+    NotBegun,
+    /// The first step is taken. The second is taken, or repeated, no earlier than this.
+    Begun { next_step_at: Instant },
 }
 
 #[derive(Clone, Copy, Debug, Hash)]
@@ -85,13 +96,13 @@ struct ReceivedComplaint {
 }
 
 impl SlowLeaders {
-    /// Returns when [`run_round`](Self::run_round) is due.
+    /// Returns when [`measure_round_trips`](Self::measure_round_trips) is due.
     #[inline]
     pub(in crate::engine) fn deadline(&self) -> Option<Instant> {
-        self.next_round_at
+        self.next_measurement_at
     }
 
-    /// Begins to judge the leader of a new term. A re-elected leader has not yielded, so its measurements stay.
+    /// Begins to judge the leader of a new term. If the same node is elected again, its round trips are kept.
     #[cold]
     pub(in crate::engine) fn on_leader_change(&mut self, node: &mut Parts<'_>) {
         let term = node.raft.term();
@@ -101,9 +112,9 @@ impl SlowLeaders {
         let Some(leader) = node.raft.leader().cloned() else { return };
         let previous_leader = self.leader.replace((term, leader.clone())).map(|(_, id)| id);
         let has_changed = previous_leader.as_ref() != Some(&leader);
-        let had_to_yield = self.next_step_at.is_some();
+        let had_to_yield = self.replacement != Replacement::NotBegun;
 
-        self.next_step_at = None;
+        self.replacement = Replacement::NotBegun;
         self.complaints.clear();
         if has_changed {
             self.round_trips.forget_leader();
@@ -118,7 +129,7 @@ impl SlowLeaders {
 
         let timeout = node.settings.election_timeout;
         let delay = if has_changed { timeout * GRACE_TIMEOUTS } else { timeout };
-        self.next_round_at = if leader == node.own.id { None } else { Some(node.now + delay) };
+        self.next_measurement_at = if leader == node.own.id { None } else { Some(node.now + delay) };
     }
 
     /// Returns the leader of `term`, if it is the last leader that this node has known.
@@ -137,9 +148,9 @@ impl SlowLeaders {
         self.round_trips.end(from, now);
     }
 
-    /// Returns `true` if this node leads, and a snapshot transfer that excuses its slowness has advanced since
-    /// the last call. `observer_chunks` is the total number of snapshot chunks sent to observers.
-    pub(in crate::engine) fn check_snapshot_transfers(
+    /// Checks on the leader whether a snapshot transfer that excuses its slowness has advanced since the last
+    /// call. If so, records that and returns `true`, and the caller reports it to the members. `observer_chunks` is the total number of snapshot chunks sent to observers.
+    pub(in crate::engine) fn sample_snapshot_transfers(
         &mut self,
         node: &mut Parts<'_>,
         observer_chunks: u64,
@@ -169,14 +180,14 @@ impl SlowLeaders {
         if is(Mutant::CopyDeposesLeader) {
             return;
         }
-        let valid_for = node.settings.election_timeout * TRANSFER_REPORT_TIMEOUTS + LAG_INTERVAL * 2;
+        let valid_for = node.settings.election_timeout * SNAPSHOT_REPORT_TIMEOUTS + LAG_INTERVAL * 2;
         self.round_trips.record_snapshot_transfer(node.now, valid_for);
     }
 
-    /// Runs one round of measuring on a follower: judges the last round trips, begins the next ones, and
+    /// Measures on a follower: judges the last round trips, begins the next ones, and
     /// complains if the leader is slow.
     #[cold]
-    pub(in crate::engine) fn run_round(&mut self, node: &mut Parts<'_>) {
+    pub(in crate::engine) fn measure_round_trips(&mut self, node: &mut Parts<'_>) {
         let is_receiving_snapshot = node.snapshots.received_bytes().is_some();
         if is_receiving_snapshot {
             self.on_snapshot_transfer_progress(node);
@@ -185,27 +196,28 @@ impl SlowLeaders {
         let timeout = node.settings.election_timeout;
         let own_id = &node.own.id;
         let Some(leader) = self.leader_of(node.raft.term()) else {
-            self.next_round_at = None;
+            self.next_measurement_at = None;
             return;
         };
 
         // The voters that complain have to be able to take over.
-        let voters = node.raft.configuration();
-        let could_lead = voters.counts(own_id, node.own.incarnation) && !node.raft.is_disk_full(own_id);
-        let has_majority_without_leader = voters.is_majority(0, |id| *id != leader);
+        let configuration = node.raft.configuration();
+        let could_lead =
+            configuration.counts(own_id, node.own.incarnation) && !node.raft.is_disk_full(own_id);
+        let has_majority_without_leader = configuration.is_majority(|id| *id != leader);
         if !could_lead || !has_majority_without_leader {
             self.round_trips.forget_leader();
-            self.next_round_at = Some(now + timeout * GRACE_TIMEOUTS);
+            self.next_measurement_at = Some(now + timeout * GRACE_TIMEOUTS);
             return;
         }
 
         let metrics = &node.requests.metrics;
         let failed_calls = node.requests.overloads + metrics.proposal_timeouts + metrics.read_barriers_failed;
         self.round_trips.record_failed_calls(failed_calls, now, timeout);
-        let verdict = self.round_trips.judge(own_id, &leader, voters, now, timeout);
+        let verdict = self.round_trips.judge(own_id, &leader, configuration, now, timeout);
 
         self.send_echo_requests(node, &leader);
-        self.next_round_at = Some(now + self.round_trips.time_to_next_round(now, timeout));
+        self.next_measurement_at = Some(now + self.round_trips.time_to_next_measurement(now, timeout));
 
         if let Some((round_trip_ms, urgency)) = verdict {
             let complaint = Complaint { term: node.raft.term(), round_trip_ms, urgency };
@@ -229,16 +241,16 @@ impl SlowLeaders {
         }
     }
 
-    /// Records the complaint of a voter, and takes the next step of replacing the leader if it has to yield.
-    /// Voters repeat their complaints in each round, so these steps need no timer.
+    /// Records the complaint of a member (only voters count), and takes the next step of replacing the leader if it has to yield.
+    /// Voters repeat their complaints after each measurement, so these steps need no timer.
     pub(in crate::engine) fn on_complaint(
         &mut self,
         node: &mut Parts<'_>,
         from: &NodeId,
         complaint: Complaint,
     ) {
-        let voters = node.raft.configuration();
-        if complaint.term != node.raft.term() || !voters.has_name(from) {
+        let configuration = node.raft.configuration();
+        if complaint.term != node.raft.term() || !configuration.has_name(from) {
             return;
         }
         let Some(leader) = self.leader_of(complaint.term) else { return };
@@ -246,7 +258,7 @@ impl SlowLeaders {
         self.store_complaint(from, received, node.settings.election_timeout);
 
         // `Patient` is the lowest urgency, so every complaint counts here.
-        if !self.majority_complains(voters, Urgency::Patient) {
+        if !self.majority_complains(configuration, Urgency::Patient) {
             return;
         }
         let calls_fail = self.complaints.values().any(|last| last.complaint.urgency == Urgency::CallsFail);
@@ -257,15 +269,17 @@ impl SlowLeaders {
         if is_excused && !calls_fail {
             return;
         }
+        // From here on, the status names the leader as slow, even if this node takes no step.
         self.last_slow_leader = Some((leader.clone(), received));
 
         // A member that does not vote may be the receiver of a snapshot transfer, which delays the reports.
-        let assumes_transfer = !node.raft.is_leader() && !voters.counts(&node.own.id, node.own.incarnation);
-        mutate!(assumes_transfer, LearnerBreaksOffItsCopy => false);
-        if assumes_transfer && !calls_fail {
+        let assumes_snapshot_transfer =
+            !node.raft.is_leader() && !configuration.counts(&node.own.id, node.own.incarnation);
+        mutate!(assumes_snapshot_transfer, LearnerBreaksOffItsCopy => false);
+        if assumes_snapshot_transfer && !calls_fail {
             return;
         }
-        if self.majority_complains(voters, Urgency::Due) {
+        if self.majority_complains(configuration, Urgency::Due) {
             self.replace_leader(node, &leader, complaint);
         }
     }
@@ -281,11 +295,11 @@ impl SlowLeaders {
     }
 
     /// Returns `true` if a majority of the voters complain with at least `min_urgency`.
-    fn majority_complains(&self, voters: Configuration<'_>, min_urgency: Urgency) -> bool {
+    fn majority_complains(&self, configuration: Configuration<'_>, min_urgency: Urgency) -> bool {
         let complains =
             |id: &NodeId| self.complaints.get(id).is_some_and(|last| last.complaint.urgency >= min_urgency);
-        let is_majority = voters.is_majority(0, complains);
-        mutate!(is_majority, MinorityDeposesLeader => voters.is_majority(1, complains));
+        let is_majority = configuration.is_majority(complains);
+        mutate!(is_majority, MinorityDeposesLeader => configuration.is_majority_with(1, complains));
         is_majority
     }
 
@@ -294,7 +308,7 @@ impl SlowLeaders {
         if is(Mutant::SlowLeaderStays) {
             return;
         }
-        if self.next_step_at.is_some_and(|at| node.now < at) {
+        if matches!(self.replacement, Replacement::Begun { next_step_at } if node.now < next_step_at) {
             return;
         }
         if node.raft.is_leader() {
@@ -306,12 +320,11 @@ impl SlowLeaders {
 
     /// Takes a step on the leader: first a leadership transfer to a voter that complains, then stepping down.
     fn yield_leadership(&mut self, node: &mut Parts<'_>, complaint: Complaint) {
-        let is_first_step = self.next_step_at.is_none();
-        if is_first_step {
+        if self.replacement == Replacement::NotBegun {
             node.report_decision(format!("gives up its leadership: {}", describe(complaint)));
             let complaining_voters: Vec<&NodeId> = self.complaints.keys().collect();
             node.raft.yield_to(&complaining_voters);
-            self.next_step_at = Some(node.now + node.settings.election_timeout);
+            self.replacement = Replacement::Begun { next_step_at: node.now + node.settings.election_timeout };
         } else {
             node.raft.step_aside();
         }
@@ -320,13 +333,12 @@ impl SlowLeaders {
     /// Takes a step on a follower: first waiting for the leader to yield, then closing the link to it.
     fn abandon_leader(&mut self, node: &mut Parts<'_>, leader: &NodeId) {
         let timeout = node.settings.election_timeout;
-        let is_first_step = self.next_step_at.is_none();
-        if is_first_step {
-            self.next_step_at = Some(node.now + timeout * YIELD_TIMEOUTS);
+        if self.replacement == Replacement::NotBegun {
+            self.replacement = Replacement::Begun { next_step_at: node.now + timeout * YIELD_TIMEOUTS };
         } else {
             node.transport.reconnect(leader);
             node.raft.hurry_election();
-            self.next_step_at = Some(node.now + timeout * GRACE_TIMEOUTS);
+            self.replacement = Replacement::Begun { next_step_at: node.now + timeout * GRACE_TIMEOUTS };
         }
     }
 

@@ -1,13 +1,22 @@
 //! The quota: the maximum size of the state, in bytes.
 //!
-//! 1. Each member has its own, and reports it on each link. The smallest one counts. The quota of a member that is down still counts
-//!    for the nodes that have received it. But a quota that is lowered for lack of memory ends with its link.
-//! 2. The leader refuses a write that adds a key or makes a value longer, unless the state stays within the quota even if that
-//!    write and all entries before it take effect. So no entry depends on a quota, and members with different ones agree.
-//! 3. A full store has to be able to clean itself up. So times to live, and batches that free as much as they add, may use a
-//!    reserve of an eighth. Locks always have an eighth, whatever the other keys take.
-//! 4. A node that starts with more data than these rules allow for its default quota has worked without that quota so far, and
-//!    takes a higher one. The steps are fixed, so a restart does not raise the quota again.
+//! 1. Each member has its own quota, and reports it on each link. The smallest one counts. The quota of a member that is down still
+//!    counts for the nodes that have received it. But a quota that is lowered for lack of memory ends with its link.
+//! 2. Only the leader checks, before it appends a write, and it assumes that all entries before that write take effect. Applying an
+//!    entry ignores quotas, so members with different quotas reach the same state.
+//! 3. A full store has to be able to clean itself up, and to hand out locks (keys with a reserved prefix). So there is a *reserve* of an
+//!    eighth above the quota:
+//!
+//!    | A write that | is accepted if |
+//!    |---|---|
+//!    | adds nothing | always |
+//!    | adds keys, or makes values longer | the state stays within the quota |
+//!    | adds only times to live | the state stays within quota and reserve |
+//!    | adds only locks | the state stays within quota and reserve, or all locks together stay within an eighth of the quota |
+//!    | frees as much as it adds | the state without its locks is within quota and reserve |
+//!
+//! 4. A node without a configured quota takes the smallest of three fixed quotas that its stored data fits into: the default, or one of
+//!    two higher ones. So a node that had no quota before an upgrade keeps working, and a restart does not raise the quota again.
 
 use alloc::format;
 use alloc::string::String;
@@ -39,7 +48,7 @@ pub(in crate::engine) struct Quota {
 #[derive(Clone, Copy, Debug, Hash)]
 enum OwnQuota {
     None,
-    /// The default quota and the higher steps. The choice among them waits until the node has its data.
+    /// The default quota and the two higher ones (rule 4). The choice among them waits until the node has its data.
     Undecided([usize; 3]),
     /// The configured or chosen quota.
     Fixed(usize),
@@ -50,8 +59,9 @@ enum OwnQuota {
 struct Reported {
     /// The quota in force, which may be lowered for lack of memory.
     quota: usize,
-    /// The highest quota that the peer has reported on its present link.
-    configured: Option<usize>,
+    /// The highest quota that the peer has reported on its present link, which is its quota without any lowering. `None` if it has
+    /// reported nothing on that link, or has no link.
+    highest_on_link: Option<usize>,
     log_bytes: usize,
     /// The peer has a new link, and may have restarted without a quota. The report ends at this time unless it is repeated.
     ends_at: Option<Instant>,
@@ -87,9 +97,11 @@ impl Quota {
     /// Lowers the quota of this node, or restores it if `bytes` is `None`.
     pub(in crate::engine) fn lower_to(&mut self, bytes: Option<usize>, transport: &mut Transport) {
         let OwnQuota::Fixed(quota) = self.own else { return };
-        // Half of the quota, and room for the writes in progress.
+        // Never below five eighths: half of the quota, and an eighth for the writes in progress.
         let min = quota / 8 * 5;
-        let lowered = bytes.map(|bytes| bytes.clamp(min, self.lowered.unwrap_or(quota)));
+        // A lowered quota does not rise again until it is restored.
+        let max = self.lowered.unwrap_or(quota);
+        let lowered = bytes.map(|bytes| bytes.clamp(min, max));
         if lowered != self.lowered {
             self.lowered = lowered;
             self.computed_for = None;
@@ -121,21 +133,25 @@ impl Quota {
     #[cold]
     pub(in crate::engine) fn choose(
         &mut self,
-        own: Incarnation,
+        incarnation: Incarnation,
         raft: &Raft,
         kv: &Machine,
         transport: &mut Transport,
     ) -> Option<Event> {
         let OwnQuota::Undecided(quotas @ [default, .., highest]) = self.own else { return None };
-        if kv.applied() < raft.recalled().min(raft.log().last().index) {
+        if kv.applied() < raft.last_restored().min(raft.log().last().index) {
             return None;
         }
         let used = kv.bytes();
-        // Keys and values get into the reserve only if batches race. In a directory from before quotas, they have simply grown.
-        let has_had_quota = own.was_drawn_with(Level::Three);
-        let all = used.saturating_sub(kv.lock_bytes());
-        let pairs = kv.pair_bytes().saturating_sub(kv.lock_bytes());
-        let allows = |quota: &usize| all <= with_reserve(*quota) && (pairs <= *quota || has_had_quota);
+        // Quotas came with the release that introduced `Level::Three`, and an incarnation shows which release created the directory.
+        let has_had_quota = incarnation.was_drawn_with(Level::Three);
+        let bytes_without_locks = used.saturating_sub(kv.lock_bytes());
+        let pair_bytes = kv.pair_bytes().saturating_sub(kv.lock_bytes());
+        // Under a quota, concurrent batches can push keys and values into the reserve, which is no reason to raise that quota. In an
+        // older directory, keys and values above the quota have simply grown, and need a higher one.
+        let allows = |quota: &usize| {
+            bytes_without_locks <= with_reserve(*quota) && (pair_bytes <= *quota || has_had_quota)
+        };
         let quota = quotas.into_iter().find(allows).unwrap_or(highest);
         self.own = OwnQuota::Fixed(quota);
         self.computed_for = None;
@@ -156,7 +172,9 @@ impl Quota {
         wait: Duration,
         transport: &mut Transport,
     ) {
+        // The new link may replace an old one.
         self.link_down(peer);
+        // The quota without its lowering goes first: the peer keeps the highest report, and returns to it when the link ends.
         if let (OwnQuota::Fixed(quota), Some(_)) = (self.own, self.lowered) {
             transport.send_service(
                 peer,
@@ -176,7 +194,7 @@ impl Quota {
     /// Restores the quota of a peer, since a lowered quota ends with its link.
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
         if let Some(reported) = self.peers.get_mut(peer) {
-            reported.quota = reported.configured.take().unwrap_or(reported.quota);
+            reported.quota = reported.highest_on_link.take().unwrap_or(reported.quota);
             self.computed_for = None;
         }
     }
@@ -184,8 +202,9 @@ impl Quota {
     /// Returns the peer that lowers the quota of the cluster, if one does, and a description.
     pub(in crate::engine) fn trouble(&self) -> Option<(NodeId, String)> {
         let (quota, peer) = self.smallest.as_ref()?;
-        let configured = self.peers.get(peer)?.configured.filter(|configured| configured > quota)?;
-        let [from, to] = [configured, *quota].map(|bytes| bytes >> 20);
+        let highest_on_link =
+            self.peers.get(peer)?.highest_on_link.filter(|highest_on_link| highest_on_link > quota)?;
+        let [from, to] = [highest_on_link, *quota].map(|bytes| bytes >> 20);
         Some((
             peer.clone(),
             format!(
@@ -194,26 +213,28 @@ impl Quota {
         ))
     }
 
-    /// Handles the report of a peer.
+    /// Handles the report of a peer. `quota` is `None` while the peer has not chosen one; its earlier quota then stays.
     pub(in crate::engine) fn receive(&mut self, from: &NodeId, quota: Option<u64>, log_bytes: u64) {
         let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
-        let configured = quota.map(size).max(self.peers.get(from).and_then(|reported| reported.configured));
+        let highest_on_link =
+            quota.map(size).max(self.peers.get(from).and_then(|reported| reported.highest_on_link));
         if let Some(quota) = quota.map(size).or(self.of(from)) {
             self.peers.insert(
                 from.clone(),
-                Reported { quota, configured, log_bytes: size(log_bytes), ends_at: None },
+                Reported { quota, highest_on_link, log_bytes: size(log_bytes), ends_at: None },
             );
             self.computed_for = None;
         }
     }
 
-    /// Adopts the quotas that the member of an observer knows. They replace all quotas that no present link
-    /// has reported.
-    pub(in crate::engine) fn take_over(&mut self, members: &[MemberStatus], own: &NodeId) {
-        self.peers.retain(|_, reported| reported.configured.is_some());
+    /// On an observer, a node outside the membership: adopts the quotas in the status of the member that feeds it.
+    /// They replace all quotas that no present link has reported.
+    pub(in crate::engine) fn adopt_from_status(&mut self, members: &[MemberStatus], own: &NodeId) {
+        self.peers.retain(|_, reported| reported.highest_on_link.is_some());
         for member in members.iter().filter(|member| member.node_id != *own) {
             let Some(quota) = member.quota_bytes else { continue };
-            let reported = Reported { quota, configured: None, log_bytes: self.log_bytes, ends_at: None };
+            let reported =
+                Reported { quota, highest_on_link: None, log_bytes: self.log_bytes, ends_at: None };
             self.peers.entry(member.node_id.clone()).or_insert(reported);
         }
         self.computed_for = None;
@@ -258,10 +279,10 @@ impl Quota {
         kv: &Machine,
     ) -> Result<(), OverQuota> {
         let Some((quota, member)) = &self.smallest else { return Ok(()) };
-        let pending = raft.log().untaken_growth();
+        let pending = raft.log().max_unapplied_growth();
         // Far from the quota, no key has to be looked up.
-        let fits =
-            kv.bytes() + pending + content.max_growth() <= *quota || fits_near(*quota, content, pending, kv);
+        let fits = kv.bytes() + pending + content.max_growth() <= *quota
+            || fits_near_quota(*quota, content, pending, kv);
         mutate!(fits, QuotaIgnored => true);
         if fits {
             Ok(())
@@ -276,19 +297,22 @@ fn with_reserve(quota: usize) -> usize {
     quota.saturating_add(quota / 8)
 }
 
-/// Returns `true` if a write fits into a quota or its reserves. The entries before the write add at most `pending` bytes.
+/// Returns `true` if the table of rule 3 accepts a write. The entries before the write add at most `pending` bytes.
 #[cold]
-fn fits_near(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
+fn fits_near_quota(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
     let Growth { pairs, expiries, locks } = kv.growth(content);
     let growth = pairs + expiries;
     let expected = kv.bytes() + pending;
-    let limit = if pairs == 0 { with_reserve(quota) } else { quota };
+    let adds_only_ttls = pairs == 0;
+    let limit = if adds_only_ttls { with_reserve(quota) } else { quota };
     if growth == 0 || expected + growth <= limit {
         return true;
     }
-    let is_in_reserve = if locks == growth {
+    let adds_only_locks = locks == growth;
+    let is_in_reserve = if adds_only_locks {
         expected + growth <= with_reserve(quota) || kv.lock_bytes() + pending + growth <= quota / 8
     } else {
+        // A balanced batch frees as much as it adds, so its growth does not count. Locks have their own eighth.
         expected.saturating_sub(kv.lock_bytes()) <= with_reserve(quota) && kv.is_balanced(content)
     };
     mutate!(is_in_reserve, NoReserve => false);

@@ -5,7 +5,7 @@
 //! 1. It counts on from the time in the state by its own clock, and from one point for all of its term. So each node counts
 //!    for how long it has known the present time.
 //! 2. One turn counts for an election timeout at most. Nothing expires because a machine slept, or because its clock jumped.
-//! 3. The count is never far ahead of the time in the state ([`Expiries::max_clock_lead`]). An outage, or a full disk, lets nothing
+//! 3. The count is never far ahead of the time in the state ([`Expiries::max_time_jump`]). An outage, or a full disk, lets nothing
 //!    expire all at once when it is over.
 //! 4. A tick expires 4096 keys at most. While more are due, each *round* of ticks is twice as long as the one before, up to
 //!    [`MAX_TICKS_PER_ROUND`]. Writes bring further ticks with them, which expire more keys than the writes can set.
@@ -72,7 +72,7 @@ impl ExpiryClock {
         let counted = if elapsed > max_step { max_step } else { elapsed };
         mutate!(counted, SleepAges => elapsed);
         self.reading += counted;
-        let max_reading = Duration::from_millis(expiries.time().saturating_add(expiries.max_clock_lead()));
+        let max_reading = Duration::from_millis(expiries.time().saturating_add(expiries.max_time_jump()));
         if self.reading > max_reading {
             if is(Mutant::OutageAges) {
                 return;
@@ -118,7 +118,7 @@ impl ExpiryClock {
     #[inline(never)]
     fn tick_for(&self, first: u64, now: Instant, raft: &Raft, kv: &Machine) -> Option<Instant> {
         let expiries = kv.expiries();
-        let due = first.min(expiries.time().saturating_add(expiries.max_clock_lead() / 2));
+        let due = first.min(expiries.time().saturating_add(expiries.max_time_jump() / 2));
         let is_under_way = self.last_round.term == raft.term() && self.last_round.last > kv.applied();
         let is_ready = !is_under_way && raft.accepts_proposals() && self.stamp(raft, kv).is_some();
         if !is_ready {

@@ -53,7 +53,7 @@ impl Engine {
             prefetched = prefetched.saturating_sub(1);
             // Entries of an earlier run were already reported as events. Entries before the admission of
             // this node are no changes for the program.
-            let is_replayed = index <= self.raft.recalled();
+            let is_replayed = index <= self.raft.last_restored();
             let is_silent = is_replayed || !self.serves_its_state();
             self.reported.resync_pending |= is_replayed || (is_silent && payload.is_write());
             if let Payload::Write(write) = &mut payload
@@ -137,7 +137,7 @@ impl Engine {
     /// everything that an earlier run has stored.
     pub(in crate::engine) fn report_resync(&mut self) {
         let applied = self.state.kv.applied();
-        if self.reported.resync_pending && self.serves_its_state() && applied >= self.raft.recalled() {
+        if self.reported.resync_pending && self.serves_its_state() && applied >= self.raft.last_restored() {
             self.effects.extend(self.reported.resync(applied).map(Effect::Event));
         }
     }

@@ -11,8 +11,9 @@
 //!
 //! - `Opening` reads and verifies the directory. A memory-only node begins in `Serving`.
 //! - `HandingOver` waits until the cluster can do without this node. Only a node that leaves, or uses discovery, goes through it.
-//! - `Stopping` ends the leases of the program, transfers leadership, and makes the log durable.
-//! - `Damaged` waits for a reset (`reset.rs`) or a recovery (`recovery.rs`), and then opens the directory again.
+//! - `Stopping` ends the leases that the embedding program holds on keys, transfers leadership, and makes the log durable.
+//! - `Damaged` waits for a reset (`reset.rs`) or a recovery (`recovery.rs`), and then opens the directory again. A reset can also
+//!   lead from `Serving` back to `Opening`.
 //!
 //! A fault that endangers the guarantees of the node leads from any phase to `Halted`. [`Phase::leads_to`] lists all transitions.
 
@@ -198,7 +199,7 @@ impl Engine {
         }
         let status = self.bootstrap.check(self.now, self.transport.peers());
         if self.has_peer_in_other_cluster() {
-            // The other cluster is committed, and the bootstrap in this log is not.
+            // The peer's cluster has a committed genesis, and the genesis in this log is uncommitted, so it is dropped.
             self.raft.drop_bootstrap();
         }
         // A node that was reset may have belonged to a cluster before, and one that joins expects an existing cluster.
@@ -218,6 +219,7 @@ impl Engine {
 // Disk operations. The driver performs them, and passes their results back as inputs.
 impl Engine {
     /// Turns the pending disk operations into effects. The phase decides which part uses the disk.
+    /// An open store first begins to repair any corruption that it has found.
     pub(in crate::engine) fn take_disk_ops(&mut self) {
         if self.settings.storage == StorageKind::Memory {
             return;
@@ -287,15 +289,15 @@ impl Engine {
             Phase::Serving => {
                 // A node that leaves, or uses discovery, may have to hand its role over first.
                 let handover = self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure);
-                if let Some(ending) = handover {
-                    self.enter_phase(Phase::HandingOver(Box::new(ending)));
+                if let Some(handover) = handover {
+                    self.enter_phase(Phase::HandingOver(Box::new(handover)));
                 } else {
                     self.begin_stop(alloc::vec![asker]);
                 }
             }
             // The node is ending already. All requests to stop are answered together.
-            Phase::HandingOver(ending) => ending.tickets.push(asker),
-            Phase::Stopping { tickets, .. } => tickets.push(asker),
+            Phase::HandingOver(handover) => handover.stop_requests.push(asker),
+            Phase::Stopping { stop_requests, .. } => stop_requests.push(asker),
             Phase::Opening(_) => {
                 self.close_requests(&Refusal::Stopped, None);
                 self.shut_down(Phase::Stopped);
@@ -314,12 +316,13 @@ impl Engine {
 
     /// Advances the handover, and runs the periodic checks of the autopilot, which manages the members under discovery.
     ///
-    /// The checks are due twice in a heartbeat interval. Heartbeats, probes and the election timer cause enough turns for them.
+    /// The checks are due twice in a heartbeat interval. They need no timer: heartbeats, probes and the election timer wake the engine
+    /// often enough.
     #[inline(never)]
     pub(in crate::engine) fn check_autopilot(&mut self) {
         let is_handover_over = self.autopilot.continue_handover(parts!(self), &self.observer);
         if is_handover_over && let Some(ending) = self.phase.handover() {
-            self.begin_stop(ending.tickets.clone());
+            self.begin_stop(ending.stop_requests.clone());
         }
         if self.phase.takes_part() {
             let may_observe = !self.is_handing_over() && !self.recovery.is_under_way();
@@ -346,7 +349,7 @@ impl Engine {
         self.state.clock.write_time(&self.settings, &mut self.raft, &self.state.kv);
         // This does nothing unless the node leads.
         self.raft.transfer_leadership();
-        self.enter_phase(Phase::Stopping { tickets: stop_requests, give_up_at: self.now + timeout });
+        self.enter_phase(Phase::Stopping { stop_requests, give_up_at: self.now + timeout });
     }
 
     /// Stops the node once its leases have ended, its leadership is transferred and its log is durable, or at `give_up_at`.

@@ -80,7 +80,7 @@ impl Engine {
 
     /// Returns `true` until this process has applied what it had stored, or has got the keys for the first time.
     pub(in crate::engine) fn is_loading(&self) -> bool {
-        !self.serves_its_state() || self.state.kv.applied() < self.raft.recalled()
+        !self.serves_its_state() || self.state.kv.applied() < self.raft.last_restored()
     }
 
     /// Returns the keys as they are.

@@ -333,7 +333,7 @@ fn check_may_recover(engine: &Engine) -> Result<(), Refusal> {
     if !raft.is_bootstrapped() {
         return Err(nothing_to_recover("this node holds nothing of any cluster"));
     }
-    if raft.configuration().is_majority(0, |id| *id == engine.own.id) {
+    if raft.configuration().is_majority(|id| *id == engine.own.id) {
         return Err(nothing_to_recover("this node is the only voter already"));
     }
     if let Some(leader) = engine.leader() {

@@ -376,7 +376,7 @@ pub(in crate::engine) fn refusal(engine: &Engine) -> Refusal {
 /// Returns `true` if a rolling restart can continue with the next node. See [`Engine::is_ready`].
 pub(in crate::engine) fn is_ready(engine: &Engine) -> bool {
     let applied = engine.state.kv.applied();
-    let is_replaying = applied < engine.raft.recalled().min(engine.raft.commit());
+    let is_replaying = applied < engine.raft.last_restored().min(engine.raft.commit());
     if is_replaying {
         return false;
     }

@@ -62,12 +62,12 @@ fn not_everything_expires_at_once() {
 #[test]
 fn an_outage_counts_for_an_eighth_of_what_is_left() {
     let mut expiries = Expiries::default();
-    assert_eq!(expiries.max_clock_lead(), 2_000);
+    assert_eq!(expiries.max_time_jump(), 2_000);
     expire_after(&mut expiries, b"k", 80 * SECOND);
-    assert_eq!(expiries.max_clock_lead(), 10_000);
+    assert_eq!(expiries.max_time_jump(), 10_000);
     expiries.set(b"k", None);
     expire_after(&mut expiries, b"k", 80_000 * SECOND);
-    assert_eq!(expiries.max_clock_lead(), 120_000);
+    assert_eq!(expiries.max_time_jump(), 120_000);
 }
 
 /// The order of expiry of 0.1.5, which is replicated: one sorted set of time, kind and name.

@@ -28,14 +28,14 @@ impl<V: Value, const LEAF: usize, const INNER: usize> Emptied<V, LEAF, INNER> {
     /// Returns the next pair in the order of the keys.
     pub(crate) fn next(&mut self) -> Option<Pair<'_, V, LEAF>> {
         while self.read_count == self.leaf.len() {
-            self.next_leaf()?;
+            self.free_next_leaf()?;
         }
         self.read_count += 1;
         Some(self.leaf.pair(self.read_count - 1))
     }
 
     /// Drops the current leaf, and moves to the next. Returns `None` if there is no next leaf.
-    pub(crate) fn next_leaf(&mut self) -> Option<()> {
+    pub(crate) fn free_next_leaf(&mut self) -> Option<()> {
         loop {
             match self.ahead.last_mut()?.next().map(|node| node.kind) {
                 Some(Kind::Leaf(leaf)) => {

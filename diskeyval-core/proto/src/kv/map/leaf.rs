@@ -82,6 +82,7 @@ impl<V: Value, const N: usize> Default for Leaf<V, N> {
 impl<V: Value, const N: usize> Leaf<V, N> {
     /// Creates an empty leaf for keys that start with `prefix`.
     fn with_prefix(prefix: &[u8]) -> Self {
+        // `loose_bits` has a bit for each pair, and each offset fits `u16`.
         const { assert!(N < u32::BITS as usize && N * (HEADER_BYTES + MAX_PACKED_BYTES) <= u16::MAX as usize) };
         Self {
             heads: Heads::new(prefix),
@@ -122,6 +123,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
 
     /// Appends a pair. Its key must start with the prefix, and be greater than all other keys.
     pub(super) fn push(&mut self, key: Key<'_>, slot: Slot<'_, V>) {
+        // The index of the new pair is also the number of the pairs so far, and `Heads::insert` takes both.
         let index = self.len();
         let prefix_len = self.heads.prefix().len();
         match slot {
@@ -469,7 +471,9 @@ fn parse_record(record: &[u8]) -> Option<(&[u8], u64, &[u8])> {
 /// Encodes the header of a record.
 #[inline(always)]
 fn header(suffix_len: usize, number: u64) -> [u8; HEADER_BYTES] {
-    let mut header = [suffix_len.to_le_bytes()[0]; HEADER_BYTES];
+    let mut header = [0; HEADER_BYTES];
+    // Only short keys are packed, so the length fits one byte.
+    header[0] = suffix_len.to_le_bytes()[0];
     header[1..].copy_from_slice(&number.to_le_bytes());
     header
 }
@@ -483,6 +487,7 @@ fn to_offset(bytes: usize) -> u16 {
 
 /// Rounds the size of a buffer up as allocators do: to one of four sizes for each power of two.
 fn size_class(bytes: usize) -> usize {
+    // `| 64` makes the smallest step 16 bytes.
     let step = 1 << ((bytes | 64).ilog2() - 2);
     (bytes + step - 1) & !(step - 1)
 }

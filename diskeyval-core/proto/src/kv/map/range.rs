@@ -40,7 +40,7 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Iterator for Range<'a,
             if last {
                 return None;
             }
-            self.front.next_leaf()?;
+            self.front.free_next_leaf()?;
         }
     }
 }
@@ -106,7 +106,7 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Position<'a, V, LEAF, 
     }
 
     /// Goes to the start of the next leaf. Returns `None` if this is the last one.
-    fn next_leaf(&mut self) -> Option<()> {
+    fn free_next_leaf(&mut self) -> Option<()> {
         loop {
             let (children, index) = self.path.pop()?;
             if let Some(child) = children.get(index + 1) {

@@ -43,9 +43,9 @@ pub(super) fn written(log: impl IntoIterator<Item = Payload>) -> Folder {
     let mut folder = Folder::default();
     let mut store = folder.open(origin(), Duration::MAX);
     store.set_cluster(genesis().cluster);
-    store.admit_level(Level::Two);
+    store.require_format_for(Level::Two);
     for (index, payload) in (1..).zip(log) {
-        store.admit_level(payload.level());
+        store.require_format_for(payload.level());
         let _ = store.record(|| entry(index, 1, payload));
     }
     folder.settle(&mut store);

@@ -155,7 +155,7 @@ impl RoundTrips {
 
     /// Returns the time until the next round. It has jitter, because a CPU limit stops a process at regular
     /// intervals.
-    pub(super) fn time_to_next_round(&self, now: Instant, election_timeout: Duration) -> Duration {
+    pub(super) fn time_to_next_measurement(&self, now: Instant, election_timeout: Duration) -> Duration {
         let min = if self.suspects_leader() { election_timeout / 2 } else { election_timeout * 2 };
         let [jitter, ..] = xxh3_64(&now.since(Instant::ZERO).as_nanos().to_le_bytes()).to_le_bytes();
         min + min * jitter.into() / 256
@@ -194,7 +194,7 @@ impl RoundTrips {
         let is_much_faster = |id: &NodeId| {
             id == own_id || self.round_trip_to(id, now).is_some_and(|time| time * SLOW_FACTOR < round_trip)
         };
-        let is_slow = round_trip >= MIN_SLOW_ROUND_TRIP && voters.is_majority(0, is_much_faster);
+        let is_slow = round_trip >= MIN_SLOW_ROUND_TRIP && voters.is_majority(is_much_faster);
         mutate!(is_slow, EqualLeaderYields => round_trip >= MIN_SLOW_ROUND_TRIP);
 
         let base_window = election_timeout * WINDOW_TIMEOUTS;

@@ -70,7 +70,7 @@ fn a_replica_that_stops_without_a_handover_notifies_each_member_that_links() {
     for is_ending in [false, true] {
         let engine = fleet.world.nodes[learner].engine.as_mut().expect("it runs");
         if is_ending {
-            engine.phase = Phase::Stopping { tickets: Vec::new(), give_up_at: engine.now + BUDGET };
+            engine.phase = Phase::Stopping { stop_requests: Vec::new(), give_up_at: engine.now + BUDGET };
         }
         engine.autopilot.send_handover_notice(parts!(engine), &id("n00"));
         // The test asks the member while the link is still open.
