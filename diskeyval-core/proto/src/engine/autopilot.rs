@@ -292,7 +292,7 @@ impl Autopilot {
             if id == peer {
                 introduces_itself
             } else {
-                node.raft.configuration().has_name(id) || node.transport.is_linked(id)
+                node.raft.configuration().has_member(id) || node.transport.is_linked(id)
             }
         });
         if let Some(name) = self.host_name_of(node.facts(), &node.own.id) {

@@ -196,7 +196,7 @@ impl Observer {
                 own_cluster == Some(cluster)
                     && replica.is_full()
                     && replica.id != node.own.id
-                    && !node.raft.configuration().has_name(&replica.id)
+                    && !node.raft.configuration().has_member(&replica.id)
             })
         };
         let is_linked_member = || {
@@ -444,7 +444,7 @@ impl Observer {
     /// and the cluster has the `wanted` number of voters. The links of its member are no evidence: a link to
     /// a machine that has just vanished is still up.
     pub(super) fn unseen_voters<'n>(&self, node: Facts<'n>, wanted: usize) -> Option<Vec<&'n Seat>> {
-        if !self.active.as_ref()?.feed.is_stored(node.raft) {
+        if !self.active.as_ref()?.feed.is_durably_caught_up(node.raft) {
             return None;
         }
         let members = node.state.kv.members()?;

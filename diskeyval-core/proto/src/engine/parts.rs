@@ -47,7 +47,7 @@ impl<'e> Facts<'e> {
         let id = &self.own.id;
         if self.members().is_some_and(|members| members.admits(id, self.own.incarnation)) {
             InLog::Incarnation
-        } else if self.raft.configuration().has_name(id) && self.raft.log().genesis().is_some() {
+        } else if self.raft.configuration().has_member(id) && self.raft.log().genesis().is_some() {
             InLog::Id
         } else {
             InLog::Nothing

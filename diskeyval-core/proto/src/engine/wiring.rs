@@ -1,8 +1,10 @@
 //! The `impl` blocks of [`Engine`](super::Engine). They connect the other parts, which do not know `Engine`.
 
+// Requests of the program and of clients.
 mod asking;
 mod client_admission;
 pub(super) mod committed;
+// Links and messages from the transport.
 mod deliveries;
 #[cfg(any(test, feature = "inspect"))]
 mod inspect;
@@ -13,4 +15,5 @@ mod messages;
 pub(super) mod recovery;
 mod reset;
 mod snapshots;
+// The status of the node.
 pub(super) mod standing;

@@ -115,6 +115,7 @@ pub(super) struct Lease {
     keys: u32,
 }
 
+// Leases are always stored as loose pairs, so they are never unpacked.
 impl Value for Lease {
     const HAS_TIME: bool = true;
 
@@ -345,8 +346,8 @@ impl Expiries {
         Some(keys)
     }
 
-    /// Removes and returns the keys and leases that are due, until [`MAX_EXPIRED_PER_TICK`] keys are reached. The
-    /// caller must delete the keys.
+    /// Removes and returns the keys and leases that are due, until [`MAX_EXPIRED_PER_TICK`] keys are reached. Leases
+    /// without keys do not count towards that. The caller must delete the keys.
     ///
     /// All nodes have to agree on the order: by time, keys before leases, and then by key or id.
     pub(super) fn take_due(&mut self) -> (Vec<Bytes>, Vec<LeaseId>) {
@@ -471,7 +472,7 @@ impl Loading {
 /// Returns the time at which a time to live of `ttl` ends if it begins at `time`.
 #[inline]
 fn deadline(time: u64, ttl: u64) -> u64 {
-    // Timestamps are rounded down, so the real time may be almost a millisecond later.
+    // One millisecond more, so that nothing expires early: timestamps are rounded down.
     time.saturating_add(ttl).saturating_add(1)
 }
 

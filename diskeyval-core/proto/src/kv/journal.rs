@@ -1,7 +1,8 @@
 //! The journal: the operations that have taken effect, in the order of the log. The Redis port makes Pub/Sub messages and keyspace
 //! events of them. A node keeps a journal only while Redis clients subscribe, and the port is its only reader.
 //!
-//! Each operation is one *step*. A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log.
+//! Each operation is one *step*; a batch may also begin with notes for the reader
+//! ([`StepKind::Note`]). A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log.
 //! Steps of messages have their whole value, and steps of other keys only its first bytes. If the reader falls behind, the steps of
 //! other keys are dropped first, so that bulk writes do not push messages out.
 //!
@@ -45,15 +46,15 @@ pub struct Step {
 /// What an operation has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StepKind {
-    /// A *note*: a check without a condition, at the start of its batch. It has no effect, and its key is a text for the reader.
-    /// The Redis port lists the events of a transaction there.
+    /// A *note*: a check without a condition, at the start of its batch. It has no effect. The Redis port encodes the events
+    /// of a transaction in its key.
     Note,
     /// Nothing has changed. Only batches with a note have such steps, so that the note can name each
     /// operation by its position.
     Nothing,
-    /// The key was set, with a time to live or without a new one.
+    /// The key was set.
     Set {
-        /// Whether the key has got a time to live.
+        /// Whether this write gave the key a time to live.
         expires: bool,
     },
     /// A number was added.
@@ -200,7 +201,7 @@ impl Journal {
         if !is_message && !self.scope.other_keys {
             return;
         }
-        // Copies: the key of a batch would hold the memory of all its values.
+        // Copy, because a slice would keep the buffer of the whole batch alive.
         let mut both =
             compact(&[key, if is_message { value } else { &value[..value.len().min(VALUE_PREFIX_BYTES)] }]);
         let value = both.split_off(key.len());

@@ -520,7 +520,7 @@ impl Partial {
     ) -> Option<Partial> {
         let Head { last, genesis, configuration, members, sessions, pairs, hash } = head;
         let is_ordered = configuration.index <= last.index && configuration.term <= last.term;
-        if !(is_ordered && last.index <= Index::MAX_KEPT && genesis.members.is_valid() && members.is_valid())
+        if !(is_ordered && last.index <= Index::MAX_VALID && genesis.members.is_valid() && members.is_valid())
         {
             return None;
         }

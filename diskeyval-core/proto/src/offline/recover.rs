@@ -234,7 +234,7 @@ impl Recoverer {
         }
         let (former, EntryId { index: kept, term: kept_term }) = (held.genesis.cluster, held.last);
         held.last.term = held.last.term.max(term);
-        if held.last.term > Term::MAX_KEPT {
+        if held.last.term > Term::MAX_VALID {
             return Err(nothing("its log has come to the last term that there is", left_out));
         }
         let Some(next) = held.alone(

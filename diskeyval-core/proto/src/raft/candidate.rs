@@ -108,7 +108,7 @@ impl Candidate {
         let is_current = term == self.term && pre == self.pre;
         mutate!(is_current, PreGrantsCountAsVotes => term == self.term && (pre || !self.pre));
         mutate!(is_current, CountsGrantsOfOtherTerms => pre == self.pre);
-        let understands = *from == common.id || common.understands(from);
+        let understands = *from == common.id || common.peer_understands_log(from);
         mutate!(understands, OldPeersElect => true);
         if !is_current || !understands || !common.electorate().counts(from, incarnation) {
             return None;

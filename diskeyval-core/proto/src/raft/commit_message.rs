@@ -6,14 +6,15 @@
 //! 1. One of the entries is a write of the follower or of its clients.
 //! 2. The follower has asked for a read.
 //! 3. One of the entries changes members or sessions, or begins a term.
-//! 4. Programs of the follower watch for changes. A follower with an older protocol version cannot report whether
-//!    they do.
+//! 4. Programs of the follower watch for changes. A follower with an older protocol version cannot report that,
+//!    so it is assumed to watch.
 //!
 //! A follower for which entries are held (`pacing.rs`) needs no commit message, since those entries follow soon.
 //!
-//! A commit message covers only entries that the follower has acknowledged. A slow follower may wait for a later
-//! entry, which the others have committed meanwhile. After the pause it gets an empty append, whose check of the log makes the
-//! higher commit index safe. An append has to be answered, so it is not used otherwise.
+//! A commit message is safe only for entries that the follower has acknowledged. But a slow follower may be waiting for an
+//! entry that the others have committed, and that it has not acknowledged yet. Such a follower gets an *empty append*, whose
+//! check of `prev` proves that the logs match. An append costs a reply, and the acknowledgement is usually about to
+//! arrive. So the empty append is sent only after the pause, even to a follower that waits.
 
 use core::time::Duration;
 
@@ -63,10 +64,10 @@ impl Leader {
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
             let progress = &mut follower.progress;
 
-            // First the committed entries that the follower has not acknowledged: they need an empty append.
+            // Committed entries that the follower has not acknowledged need an empty append.
             let is_behind_commit = common.commit > progress.matched.max(progress.sent_commit);
-            if is_behind_commit && needs_commit_at_once(common, peer, progress, awaited_by_all) {
-                // A read leaves `common.answers` with this turn, so remember that the follower still waits.
+            if is_behind_commit && is_waiting_for_commit(common, peer, progress, awaited_by_all) {
+                // `answers.reads` is drained in each turn, so the wait of a read is recorded for later turns.
                 progress.awaited = progress.awaited.max(common.commit);
                 let prev = progress.prev_for_empty_append(common, peer);
                 mutate!(prev, SlowFollowerWaits => None);
@@ -80,20 +81,24 @@ impl Leader {
                 }
             }
 
-            // Then the committed entries that it has acknowledged: a commit message suffices.
+            // For committed entries that the follower has acknowledged, a commit message suffices.
             let commit = common.commit.min(progress.matched);
             mutate!(commit, CommitNoticeUnclamped => if is_behind_commit { common.commit } else { commit });
             if commit <= progress.sent_commit {
                 continue;
             }
-            if (is_pause_over && !progress.is_held(common.now))
-                || needs_commit_at_once(common, peer, progress, awaited_by_all)
-            {
-                progress.sent_commit = commit;
-                common.send_leader_message(peer, LeaderMessage::Commit { term: common.term, commit });
-            } else if !progress.is_held(common.now) {
-                is_postponed = true;
+            if !is_waiting_for_commit(common, peer, progress, awaited_by_all) {
+                if progress.is_held(common.now) {
+                    // The held entries will carry the commit index.
+                    continue;
+                }
+                if !is_pause_over {
+                    is_postponed = true;
+                    continue;
+                }
             }
+            progress.sent_commit = commit;
+            common.send_leader_message(peer, LeaderMessage::Commit { term: common.term, commit });
         }
         let due_at = self.commit_messages.due_at.unwrap_or(common.now + PAUSE);
         mutate!(is_postponed, PostponedCommitForgotten => false);
@@ -106,8 +111,9 @@ impl Progress {
     fn prev_for_empty_append(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
         let Replication::Stream { next, .. } = self.replication else { return None };
         let index = common.commit.min(Index(next.0 - 1));
+        // `send_commit_messages` has just made this true. The checks of the simulator also ask for other followers.
         let is_waiting = self.awaited > self.sent_commit;
-        // Otherwise a commit message covers the entry, or has covered it.
+        // An acknowledged entry needs only a commit message, and an entry whose commit was sent needs nothing.
         let is_unacknowledged = index > self.matched.max(self.sent_commit);
         // A follower with a full disk has rejected the entry.
         if !is_waiting || !is_unacknowledged || common.peers.full.contains(peer) {
@@ -118,17 +124,18 @@ impl Progress {
     }
 }
 
-/// Returns `true` if a follower has to learn of commits without a pause (rules 1 to 4).
+/// Returns `true` if a follower waits for the commit index.
 #[inline(always)]
-pub(super) fn needs_commit_at_once(
+pub(super) fn is_waiting_for_commit(
     common: &Common,
     peer: &NodeId,
     progress: &Progress,
     awaited_by_all: Index,
 ) -> bool {
-    progress.awaited.max(awaited_by_all) > progress.sent_commit
-        || common.peers.watching.contains(peer)
-        || common.answers.reads.iter().any(|(requester, _)| requester.is_peer(peer))
+    let awaits_entry = progress.awaited.max(awaited_by_all) > progress.sent_commit; // Rules 1 and 3.
+    let watches = || common.peers.watching.contains(peer); // Rule 4.
+    let has_read = || common.answers.reads.iter().any(|(requester, _)| requester.is_peer(peer)); // Rule 2.
+    awaits_entry || watches() || has_read()
 }
 
 impl Raft {

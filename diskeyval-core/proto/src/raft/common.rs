@@ -56,7 +56,7 @@ pub(super) struct Common {
     pub(super) commit: Index,
     /// The leader of the current term, if this node knows it. A leader has its own id here.
     pub(super) leader: Option<NodeId>,
-    pub(super) election: ElectionTimer,
+    pub(super) election: ElectionState,
     /// The adaptive election timeout.
     pub(super) patience: Patience,
     pub(super) peers: LinkedPeers,
@@ -78,8 +78,8 @@ pub(super) struct Common {
 pub(super) struct Vote {
     /// The node that got the vote (`votedFor` in the paper).
     candidate: Option<NodeId>,
-    /// The incarnation that got the vote. It is not stored, so after a restart no process gets this vote
-    /// again.
+    /// The incarnation that got the vote. It is not stored: after a restart the vote still stands, but is not
+    /// granted a second time, even to the same candidate.
     incarnation: Option<Incarnation>,
     /// The receipt for the last write of the hard state.
     receipt: Receipt,
@@ -91,7 +91,7 @@ pub(super) struct LogStorage {
     /// The receipt for the last change of the log.
     log_receipt: Receipt,
     /// The last entry that was read from the disk at the start, or the end of an installed snapshot.
-    /// Truncation lowers it. Until it is applied, the state may be older than before the restart.
+    /// Truncation lowers it. Until the state machine reaches this index, it may be older than before the restart.
     pub(super) last_restored: Index,
     store: Store,
     /// The claims whose writes are not durable yet.
@@ -100,7 +100,7 @@ pub(super) struct LogStorage {
 
 /// When a follower or candidate starts an election.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct ElectionTimer {
+pub(super) struct ElectionState {
     /// The incarnation of the leader that this node follows.
     leader_incarnation: Option<Incarnation>,
     /// The last contact with a leader. A restart counts as one; see [`Raft::begin`].
@@ -112,8 +112,8 @@ pub(super) struct ElectionTimer {
     /// Set when this node gave up leadership because it was slow or could not replicate its log. It delays
     /// its elections until there is a leader again, so that another node can win.
     pub(super) steps_aside: bool,
-    /// Set when the timer expires on a node that has links but may not start an election. The status then says that
-    /// no leader is about to admit this node.
+    /// Set when the timer expires on a node that has links but may not start an election. Only the status reads
+    /// it: no leader has contacted this node in time.
     pub(super) found_no_leader: bool,
 }
 
@@ -190,7 +190,7 @@ impl Common {
             known: KnownMembers::new(settings),
             commit: Index(0),
             leader: None,
-            election: ElectionTimer {
+            election: ElectionState {
                 leader_incarnation: None,
                 leader_contact: None,
                 failover: Failover::default(),
@@ -399,7 +399,7 @@ impl Common {
         debug_assert!(base <= self.commit, "only committed entries are compacted");
     }
 
-    /// Replaces the log by a snapshot. The snapshot is durable, and newer than our commit index.
+    /// Replaces the log by a snapshot, and acknowledges its last entry. The snapshot is durable, and newer than our commit index.
     pub(super) fn install(&mut self, base: Base) {
         let last = base.last;
         let is_newer = last.index > self.commit;
@@ -439,6 +439,7 @@ impl Common {
 
     /// Sends a leader message. It need not wait for the disk.
     pub(super) fn send_leader_message(&mut self, to: &NodeId, message: LeaderMessage) {
+        // The entries of an append are copied from the log when it is sent. These messages have none.
         let entry_count = 0;
         self.send(to.clone(), Outgoing::LeaderMessage(message, entry_count));
     }

@@ -68,7 +68,7 @@ pub(super) fn check_leader_message(
     }
     if let LeaderMessage::Snapshot(chunk) = message {
         let is_plausible =
-            (Index(1)..=Index::MAX_KEPT).contains(&chunk.last.index) && chunk.last.term <= chunk.term;
+            (Index(1)..=Index::MAX_VALID).contains(&chunk.last.index) && chunk.last.term <= chunk.term;
         if !is_plausible || chunk.offset.checked_add(chunk.bytes.len() as u64).is_none() {
             return Err(CloseReason::Malformed);
         }

@@ -66,7 +66,7 @@ pub(super) struct Leader {
     pub(super) lease: Lease,
     /// The postponed notifications of the commit index.
     pub(super) commit_messages: CommitMessages,
-    /// The delay of appends to followers that commits do not need.
+    /// The delay of appends to followers that are not needed for the majority.
     pub(super) pacing: Pacing,
     /// The comparison of the members' state hashes.
     comparison: Comparison,
@@ -83,7 +83,7 @@ pub(super) struct Leader {
     /// The last time that a follower stored something new, or that nothing was left to commit. A leader
     /// without progress steps down (`room.rs`).
     pub(super) last_progress_at: Instant,
-    /// Followers that lost entries they had acknowledged. Their processes no longer count in this term.
+    /// Followers that lost entries they had acknowledged. These incarnations no longer count in this term.
     pub(super) followers_with_losses: SmallMap<NodeId, Progress>,
 }
 
@@ -170,14 +170,14 @@ impl Leader {
     }
 
     /// Starts replication to a peer. It probably holds everything before the first entry of this term, so
-    /// replication starts with that entry.
+    /// replication starts with that entry, or at the end of the log if the peer may have been an observer.
     pub(super) fn link_up(&mut self, common: &Common, peer: &NodeId, incarnation: Incarnation) {
         self.seats_checked_for = None;
         let configuration = common.configuration();
         let previous = self.remove_follower(peer);
-        let is_lost =
+        let has_lost_entries =
             self.followers_with_losses.get(peer).is_some_and(|lost| lost.incarnation == incarnation);
-        if !configuration.has_name(peer) || is_lost || !common.understands(peer) {
+        if !configuration.has_member(peer) || has_lost_entries || !common.peer_understands_log(peer) {
             return;
         }
         let mut matched = Index(0);
@@ -218,7 +218,7 @@ impl Leader {
         if let Some(follower) = self.followers.get_mut(peer) {
             follower.linked = false;
         }
-        if !common.configuration().has_name(peer) {
+        if !common.configuration().has_member(peer) {
             self.remove_follower(peer);
         }
         self.rounds.forget(peer);
@@ -242,7 +242,7 @@ impl Leader {
         self.followers.get(peer)
     }
 
-    /// Returns `true` if the linked process of a member has lost entries that it acknowledged in this term.
+    /// Returns `true` if the linked incarnation of a member has lost entries that it acknowledged in this term.
     pub(super) fn has_lost_entries(&self, common: &Common, id: &NodeId) -> bool {
         let incarnation = self.followers_with_losses.get(id).map(|lost| &lost.incarnation);
         incarnation.is_some() && common.peers.links.get(id) == incarnation
@@ -277,7 +277,7 @@ impl Leader {
         self.tick_transfer(common);
         if common.now >= self.heartbeat_at {
             self.heartbeat(common);
-            self.transfer_if_full(common);
+            self.transfer_if_disk_full(common);
             self.transfer_to_preferred(common);
         }
     }
@@ -324,8 +324,8 @@ impl Leader {
 
     /// Handles the appends that are *overdue*: unanswered for an election timeout.
     ///
-    /// Links deliver in order, so the confirmation of a later round proves that an append has arrived without
-    /// effect. Only then is it sent again. If an overdue append may still be on its way, this returns the last
+    /// Links deliver in order, so a follower that confirms a later round has received the append, and dropped it.
+    /// Only then is the append sent again. If an overdue append may still be on its way, this returns the last
     /// round that was sent before it, so that the heartbeat can carry a later one.
     fn retry_overdue_appends(&mut self, common: &Common) -> Option<u64> {
         let sent_by = common.now - common.settings.election_timeout;
@@ -345,6 +345,7 @@ impl Leader {
             return read_round;
         }
         if self.lease.is_enabled() {
+            // Each confirmed round renews the lease.
             return common.next_round();
         }
         match overdue_round {
@@ -361,6 +362,7 @@ impl Leader {
         self.lease.on_round_sent(round, common.now);
         let configuration = common.configuration().entry();
         for (peer, follower) in &mut self.followers {
+            // The metrics of appends count heartbeats, too.
             if !follower.linked {
                 common.metrics.append_entries_failed += 1;
                 continue;
@@ -427,7 +429,7 @@ impl Leader {
         }
         if changes_members {
             // If a removed node is added again, the leader relies on none of its earlier acknowledgements.
-            self.followers_with_losses.retain(|id, _| common.configuration().has_name(id));
+            self.followers_with_losses.retain(|id, _| common.configuration().has_member(id));
             let links: Vec<_> =
                 common.peers.links.iter().map(|(id, incarnation)| (id.clone(), *incarnation)).collect();
             for (peer, incarnation) in links {
@@ -439,7 +441,7 @@ impl Leader {
         index
     }
 
-    /// Waits for the disk to store the entries of this turn. Like any member, the leader counts towards the
+    /// Arranges for the entries of this turn to count once they are durable. Like any member, the leader counts towards the
     /// majority only with durable entries.
     pub(super) fn await_own_entries(&mut self, common: &mut Common) {
         let last = common.log.last().index;
@@ -474,7 +476,7 @@ impl Leader {
             common.record_silence(progress.last_contact);
         }
         progress.last_contact = Some(common.now);
-        progress.is_forwarding = false;
+        progress.last_contact_was_a_forward = false;
         match *message {
             DurableMessage::Appended { matched, .. } => {
                 // A follower cannot hold more of our log than exists.

@@ -312,7 +312,7 @@ impl Raft {
         let term = message.term();
         if term > self.common.term && !matches!(message, DurableMessage::VoteReply { granted: true, .. }) {
             // Only the term of a current or possible member may raise our term.
-            let is_member = self.common.configuration().has_name(from);
+            let is_member = self.common.configuration().has_member(from);
             mutate!(is_member, IgnoresHigherTermInReply => false);
             return Ok(is_member.then_some(Transition::Follow(term, None)));
         }

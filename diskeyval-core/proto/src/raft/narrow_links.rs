@@ -42,10 +42,10 @@ impl Raft {
                     && is_due(follower.progress.last_contact)
                 {
                     // A follower that answers heartbeats has no acknowledgement waiting.
-                    if follower.progress.is_forwarding {
+                    if follower.progress.last_contact_was_a_forward {
                         leader.last_progress_at = common.now;
                     }
-                    follower.progress.is_forwarding = true;
+                    follower.progress.last_contact_was_a_forward = true;
                     follower.progress.last_contact = Some(common.now);
                 }
             }

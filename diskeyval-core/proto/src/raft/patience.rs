@@ -2,18 +2,18 @@
 //! quorum or its disk.
 //!
 //! It starts at the configured election timeout, and grows when the node observes delays. A node that is
-//! short of processor time or disk bandwidth cannot tell its own delays from the silence of others. Equal
-//! machines have equal delays, so another leader would be no better.
+//! short of processor time or disk bandwidth cannot tell its own delays from the silence of others. If the
+//! members run on similar machines, another leader would be just as late, so an election would not help.
 //!
 //! 1. A node measures how late its turns (the steps of the engine) come, and how long its records wait for
-//!    the disk. Its patience is three times the longest delay, from the election timeout up to a limit, and
-//!    is halved every 30 s. A delay above the limit is an outage, and is ignored.
+//!    the disk. Its patience is three times the longest delay, from the election timeout up to a limit. It
+//!    is halved after 30 s without such a delay. A delay above the limit is an outage, and is ignored.
 //! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: its
-//!    majority depends on a voter that stalls at times. Its current patience then counts as a delay.
+//!    majority depends on a voter that stalls at times. So its patience triples, up to the limit.
 //! 3. A snapshot transfer fills the uplink of any leader, whose heartbeats then arrive in bursts. So during a
-//!    snapshot transfer, the silence between a leader and a voter counts as a delay, once it has ended. The
-//!    same holds while a new learner receives the log.
-//! 4. Patience delays what a node starts, and never what it grants. Read leases, and the time for which a node
+//!    snapshot transfer, the silence between a leader and a voter counts as a delay, once it has ended. A
+//!    node expects a transfer when the leader reports one, and when a learner links to it (`Raft::link_up`).
+//! 4. Patience postpones only this node's own elections and step-downs. Read leases, and the time for which a node
 //!    refuses votes after contact with a leader, keep the configured election timeout. So no rule of safety
 //!    depends on patience, and healthy followers replace a slow leader as quickly as without it.
 //!
@@ -36,7 +36,8 @@ const MAX_TIMEOUTS: u32 = 8;
 /// The time without a new longest delay after which the patience is halved.
 const HALF_LIFE: Duration = Duration::from_secs(30);
 
-/// Election timeouts until a snapshot transfer without reports counts as ended.
+/// Election timeouts until a snapshot transfer without reports counts as ended. Until then, silences count as
+/// delays (rule 3).
 const SNAPSHOT_TRANSFER_TIMEOUTS: u32 = 30;
 
 /// The number of late turns or lost terms in a row from which the status reports them.
@@ -96,6 +97,7 @@ impl<T> Streak<T> {
 impl Patience {
     pub(super) fn new(settings: &Settings) -> Patience {
         let max_timeout = (settings.election_timeout * MAX_TIMEOUTS).min(settings.rpc_timeout);
+        // Only a driver that begins each turn when it is due may set `applies_later`.
         let driver_keeps_deadlines = settings.applies_later;
         let timeout = settings.election_timeout;
         mutate!(timeout, PatientWithoutDelays => if driver_keeps_deadlines { max_timeout } else { timeout });
@@ -131,7 +133,7 @@ impl Common {
         let patience = self.patience.timeout;
         // The wait lies between `patience` and `patience + spread`.
         let wait = if patience == timeout {
-            // The usual case, which each append of the leader reaches.
+            // A shortcut for the usual case: the formula below, with `spread == timeout`.
             self.prng.once_to_twice(timeout)
         } else {
             let spread = timeout.max(patience / 2);
@@ -202,8 +204,8 @@ impl Raft {
         self.common.patience.timeout
     }
 
-    /// Returns when a follower or candidate needs a turn to notice its own delays. Usually a heartbeat
-    /// arrives earlier.
+    /// Returns the deadline that a follower or candidate gives its driver for the next turn: two heartbeats after
+    /// the latest turn. A turn that comes later than that is late. Usually a heartbeat causes a turn before.
     #[inline]
     pub(super) fn next_measurement_at(&self) -> Option<Instant> {
         let Common { patience, leader, now, settings, .. } = &self.common;
@@ -215,6 +217,7 @@ impl Raft {
     /// that ended in the previous turn, and to the half-life.
     #[inline]
     pub(super) fn advance_clock(&mut self, now: Instant) {
+        // `common.now` is still the time of the previous turn, so this is the deadline that that turn has set.
         let due = match &self.role {
             Role::Leader(leader) => Some(leader.heartbeat_at),
             Role::Follower | Role::Candidate(_) => self.next_measurement_at(),
@@ -251,8 +254,8 @@ impl Raft {
         patience.snapshot_transfer_until = *now + settings.election_timeout * SNAPSHOT_TRANSFER_TIMEOUTS;
     }
 
-    /// Shortens the election timer to that of a node without delays. Otherwise a slow leader that has to
-    /// yield would be the first to campaign again.
+    /// Shortens the election timer to that of a node without delays. A follower calls this when it abandons a slow
+    /// leader: with a raised patience, it would campaign later than that leader, which would be elected again.
     pub(crate) fn hurry_election(&mut self) {
         let common = &mut self.common;
         let timeout = common.settings.election_timeout;
@@ -288,9 +291,10 @@ impl Raft {
             return;
         }
         let needed = max_timeout.min(delay * DELAY_FACTOR);
-        let is_longest = needed >= self.common.patience.timeout;
-        mutate!(is_longest, NoPatience => false);
-        if is_longest {
+        // A delay that needs exactly the present patience restarts its half-life.
+        let sustains_patience = needed >= self.common.patience.timeout;
+        mutate!(sustains_patience, NoPatience => false);
+        if sustains_patience {
             self.set_patience(needed);
         }
     }

@@ -27,7 +27,7 @@ pub(crate) struct Progress {
     /// The last answer in our term.
     pub(crate) last_contact: Option<Instant>,
     /// The last contact was a forwarded write, and no answer (`narrow_links.rs`).
-    pub(super) is_forwarding: bool,
+    pub(super) last_contact_was_a_forward: bool,
     /// The highest round that was sent on this link.
     pub(crate) sent_round: u64,
     /// The highest round that the follower has confirmed on this link.
@@ -86,7 +86,7 @@ impl Progress {
             is_spare: false,
             held_until: None,
             last_contact: None,
-            is_forwarding: false,
+            last_contact_was_a_forward: false,
             sent_round: 0,
             confirmed_round: 0,
             received: None,

@@ -3,7 +3,7 @@
 //! `progress.rs` has the state of each follower, and `pacing.rs` decides which followers may wait.
 
 use crate::mutants::{mutate, want_small_batches};
-use crate::raft::commit_message::needs_commit_at_once;
+use crate::raft::commit_message::is_waiting_for_commit;
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::message::{Append, AppendHeader, LeaderMessage, Outgoing};
@@ -25,11 +25,11 @@ impl Leader {
             if progress.was_sent(last) {
                 continue;
             }
-            // Entries for a follower that commits do not need may wait, unless a leadership transfer or the follower
+            // Entries for a spare follower, one that is not needed for the majority, may wait, unless a leadership transfer or the follower
             // itself needs them now. `hold_if_spare` sets `held_until`.
             if self.pacing.hold_if_spare(progress, last, common.now)
                 && self.transfer.is_none()
-                && !needs_commit_at_once(common, peer, progress, self.commit_messages.awaited_by_all)
+                && !is_waiting_for_commit(common, peer, progress, self.commit_messages.awaited_by_all)
             {
                 self.pacing.due_at =
                     earlier(self.pacing.due_at, progress.held_until.filter(|at| *at > common.now));
@@ -49,6 +49,7 @@ impl Leader {
 }
 
 /// Returns the next append message for a follower, if one may be sent now, and the number of its entries.
+/// The entries themselves are copied from the log when the message is sent.
 fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) -> Option<(Append, usize)> {
     let last = common.log.last().index;
 

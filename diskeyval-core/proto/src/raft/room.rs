@@ -74,7 +74,7 @@ impl Common {
 impl Leader {
     /// Transfers leadership if the disk of this node is full and a voter has room. Called at every
     /// heartbeat. The pause grows with each failed attempt.
-    pub(super) fn transfer_if_full(&mut self, common: &mut Common) {
+    pub(super) fn transfer_if_disk_full(&mut self, common: &mut Common) {
         let is_pause_over =
             common.now.since(self.stable_since) >= common.preference.pause(common.settings.election_timeout);
         if !common.is_full()

@@ -17,11 +17,11 @@ pub(super) struct RaftSettings {
     pub(super) log_bytes: usize,
     /// How long a leader may rely on a confirmed round of heartbeats; `None` without leases.
     pub(super) lease: Option<Duration>,
-    /// Whether a leader enables batches (`Level::Two` of the log, see `levels.rs`) before any write
+    /// Whether a leader enables batch writes (`Level::Two` of the log, see `levels.rs`) before any write
     /// needs them.
     pub(super) raises_level: bool,
-    /// Whether the cluster may have observers: nodes outside the membership that already hold most of the log
-    /// when they become followers.
+    /// Whether the cluster may have observers: nodes outside the membership that follow the log, and so hold
+    /// most of it when they become followers.
     pub(super) may_have_observers: bool,
 }
 

@@ -172,7 +172,7 @@ impl Leader {
         if *to == common.id {
             return Err(TransferError::NotLeader);
         }
-        if !configuration.has_name(to) {
+        if !configuration.has_member(to) {
             return Err(TransferError::Stranger(to.clone()));
         }
         match self.follower(to).filter(|follower| follower.linked) {

@@ -1,6 +1,5 @@
 //! Limits the bytes of snapshots that one turn of the engine sends, to all receivers together. The rest waits for the
-//! next turn, which follows at once. So heartbeats and answers pass in between, and a receiver with a long round trip
-//! still gets a full send window.
+//! next turn, which follows at once. So heartbeats and answers pass in between, and the throughput is not limited.
 
 use bytes::Bytes;
 
@@ -9,7 +8,7 @@ use crate::types::{Instant, Settings, state_bytes};
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Allowance {
-    /// The limit of one turn. Each key counts `state_bytes::OVERHEAD` more bytes, as in the size of the state.
+    /// The limit of one turn, which its last chunk may exceed. Each key counts `state_bytes::OVERHEAD` more bytes, as in the size of the state.
     bytes_per_turn: usize,
     /// What the current turn may still send.
     bytes_left: usize,

@@ -51,7 +51,7 @@ impl Recalled {
     /// Returns the entries after a snapshot with this end, of this cluster. An error describes what no node
     /// can have written.
     pub(crate) fn take_log(&mut self, after: Option<(EntryId, ClusterId)>) -> Result<Replay, &'static str> {
-        if self.term > Term::MAX_KEPT {
+        if self.term > Term::MAX_VALID {
             return Err("a term that no node has counted to");
         }
         let (last, cluster) = after.unzip();

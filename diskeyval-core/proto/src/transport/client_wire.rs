@@ -42,7 +42,7 @@ pub(crate) const STATUS: u16 = 4;
 pub(crate) const FULL_STATUS: u16 = 5;
 
 /// From this version on, that answer is a `StatusWithReplicas`, and an observer describes itself.
-pub(crate) const REPLICAS: u16 = 6;
+pub(crate) const DESCRIBE_VERSION: u16 = 6;
 
 /// From this version on, a client describes its process.
 pub(crate) const PROCESSES: u16 = 7;
@@ -211,7 +211,7 @@ impl ClientReply {
         status.trouble = status.trouble.take().or(status.sick_members.pop().map(|(_, text)| text));
         let supplement = StatusSupplement::of(&status);
         match version {
-            ..REPLICAS => ClientReply::FullStatus(Packed::of(&[(supplement, status.into())])),
+            ..DESCRIBE_VERSION => ClientReply::FullStatus(Packed::of(&[(supplement, status.into())])),
             _ => ClientReply::StatusWithReplicas(Packed::of(&[(
                 ReplicaDetails::of(&status),
                 supplement,

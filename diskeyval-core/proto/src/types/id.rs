@@ -203,7 +203,7 @@ impl From<Ticket> for Asker {
 
 impl Term {
     /// Upper bound of a valid term. It leaves room for later ones.
-    pub(crate) const MAX_KEPT: Term = Term(u64::MAX / 2);
+    pub(crate) const MAX_VALID: Term = Term(u64::MAX / 2);
 
     pub(crate) fn next(self) -> Term {
         Term(self.0.saturating_add(1))
@@ -212,7 +212,7 @@ impl Term {
 
 impl Index {
     /// Upper bound of a valid index. It leaves room for later ones.
-    pub(crate) const MAX_KEPT: Index = Index(u64::MAX / 2);
+    pub(crate) const MAX_VALID: Index = Index(u64::MAX / 2);
 
     pub(crate) fn next(self) -> Index {
         Index(self.0.saturating_add(1))

@@ -220,7 +220,7 @@ impl<'c> Configuration<'c> {
     }
 
     /// Returns `true` if this is the id of a member, whatever its role and incarnation.
-    pub(crate) fn has_name(self, id: &NodeId) -> bool {
+    pub(crate) fn has_member(self, id: &NodeId) -> bool {
         match self {
             Configuration::ByName(names) => names.contains(id),
             Configuration::Seats(_, members) => members.member(id).is_some(),
@@ -287,7 +287,7 @@ mod tests {
         assert!(!configuration.counts(&id("a"), Incarnation(2)), "another life under the same name");
         assert!(!configuration.counts(&id("b"), Incarnation(1)), "nothing counts for an empty seat");
         assert!(!configuration.counts(&id("c"), Incarnation(1)), "not a member");
-        assert!(configuration.has_name(&id("b")) && !configuration.has_name(&id("c")));
+        assert!(configuration.has_member(&id("b")) && !configuration.has_member(&id("c")));
     }
 
     #[test]

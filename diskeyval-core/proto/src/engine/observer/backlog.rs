@@ -43,13 +43,13 @@ impl Backlog {
     }
 
     /// Returns `true` if the member has skipped entries of the log, and has sent nothing that shows them to be committed.
-    pub(super) fn has_gap(&self, raft: &Raft) -> bool {
+    pub(super) fn has_unconfirmed_tail(&self, raft: &Raft) -> bool {
         self.entries.is_empty() && self.received > raft.commit()
     }
 
     /// Queues entries that begin at index `first`. Fails unless they continue the queued entries.
     pub(super) fn push_entries(&mut self, first: Index, entries: Vec<Entry>) -> Result<(), CloseReason> {
-        let is_valid_index = (Index(1)..=Index::MAX_KEPT).contains(&first);
+        let is_valid_index = (Index(1)..=Index::MAX_VALID).contains(&first);
         let breaks_sequence = self.has_entries() && first != self.received.next();
         if !is_valid_index || breaks_sequence {
             return Err(CloseReason::OutOfPlace);
@@ -72,7 +72,7 @@ impl Backlog {
         }
         let Some(decoder) = self.snapshot.take() else { return Ok(None) };
         let snapshot = decoder.finish().map_err(|_| CloseReason::Malformed)?;
-        if snapshot.last.index > Index::MAX_KEPT {
+        if snapshot.last.index > Index::MAX_VALID {
             return Err(CloseReason::Malformed);
         }
         self.bytes -= self.entries.drain(..).map(|entry| entry.size()).sum::<usize>();

@@ -7,8 +7,17 @@
 //!    answer never overtakes the entries that it reflects.
 //! 2. A member sends `LedBy` after all entries that it has applied. So the first `LedBy` that names a leader also means that the
 //!    observer has *caught up*.
-//! 3. An *inquiry* is a subscription without a feed. It only fetches a current status, from which a node with damaged files, or whose
-//!    cluster is gone, decides whether to *reset*: to set its data aside, and start again empty (`observer.rs`).
+//! 3. An *inquiry* is a subscription without a feed: it only fetches the status of a member. A node makes one if its files are damaged,
+//!    or its cluster is gone. From the status it decides whether to set its data aside and start again empty (`observer.rs`).
+//!
+//! # Where the feed begins
+//!
+//! The commit index is not stored. So after a restart, the log has a *tail* above the commit index, which is usually committed but may
+//! not be. Fetching all of it again would be safe, but slow. Instead the observer asks for the feed from its last entry on:
+//!
+//! - If the member sends that entry with the same term, the whole log matches (Log Matching), and is committed.
+//! - If the entry differs, `Backlog::store` fails. If the member lacks the entry, `LedBy` arrives without it. In both cases the observer
+//!   connects again, and asks for everything after its commit index.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -21,7 +30,7 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::store::gate::Receipt;
-use crate::transport::client_wire::{CLIENT_VERSIONS, REPLICAS};
+use crate::transport::client_wire::{CLIENT_VERSIONS, DESCRIBE_VERSION};
 use crate::transport::{ClientMessage, ClientQuestion, ClientReply};
 use crate::types::entry::read_batch;
 use crate::types::{
@@ -37,8 +46,8 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The id of the question for the status. No read has this id.
 const STATUS_QUESTION: u64 = 0;
-/// The id of the linearizable read that precedes the question for the status in an inquiry. No other read has
-/// this id.
+/// The id of the linearizable read with which an inquiry begins. Its success proves that the member, and so the
+/// status that is asked for next, is up to date. No other read has this id.
 const READ_BEFORE_STATUS_QUESTION: u64 = u64::MAX;
 
 /// The connection of an observer to one member after another, and what has arrived on it.
@@ -54,8 +63,7 @@ pub(super) struct Subscription {
     backlog: Backlog,
     /// The entry after which the feed was last requested.
     requested_after: Index,
-    /// Set once the uncommitted end of this node's log has differed from the log of a member, or was longer. Every later feed
-    /// starts at the commit index.
+    /// Set once a member could not confirm the tail of this node's log. Every later feed starts at the commit index.
     distrusts_log_tail: bool,
     /// Set when the log has caught up with the present member (rule 2). The receipt shows when those entries are durable.
     caught_up: Option<Receipt>,
@@ -110,14 +118,14 @@ impl Subscription {
         }
     }
 
-    /// Returns the leader and its term as the member knows them. They stay for `grace` while the observer moves to another member.
+    /// Returns the leader and its term as the member knows them. After a disconnect, the last known ones are still returned for `grace`.
     pub(super) fn leader(&self, now: Instant, grace: Duration) -> Option<(Option<&NodeId>, Term)> {
         let KnownLeader { id, term, current_at } = self.leader.as_ref()?;
         (self.caught_up.is_some() || now.since(*current_at) < grace).then_some((id.as_ref(), *term))
     }
 
     /// Returns `true` if the log has caught up with the member, and is durable up to there.
-    pub(super) fn is_stored(&self, raft: &Raft) -> bool {
+    pub(super) fn is_durably_caught_up(&self, raft: &Raft) -> bool {
         self.caught_up.as_ref().is_some_and(|receipt| raft.store().durable().covers(receipt))
     }
 
@@ -130,8 +138,7 @@ impl Subscription {
         self.status.as_ref()?.status()
     }
 
-    /// Returns after which entry the feed should begin. The commit index is not stored, so a restarted node asks for its last entry
-    /// again: if that is the same at the member, so is the whole log.
+    /// Returns after which entry the feed should begin: just before the last entry, or else at the commit index.
     fn resume_after(&self, raft: &Raft) -> Index {
         let last = raft.log().last().index;
         if last == Index(0) || !raft.is_bootstrapped() || self.distrusts_log_tail {
@@ -149,7 +156,7 @@ impl Subscription {
         }
         let cluster = self.cluster;
         // No log reaches the highest valid index, so an inquiry gets no entries.
-        let after = if self.is_inquiry { Index::MAX_KEPT } else { self.requested_after };
+        let after = if self.is_inquiry { Index::MAX_VALID } else { self.requested_after };
         let hello = || ClientMessage::Observe { versions: CLIENT_VERSIONS, cluster, after };
         self.uplink.take_input(input, hello, node.requests)
     }
@@ -178,7 +185,7 @@ impl Subscription {
         match message {
             ClientMessage::Welcome { cluster, members, version } if !is_up && cluster == self.cluster => {
                 // A member that accepts descriptions begins with an empty one.
-                self.sent_description = (version >= REPLICAS).then(Description::default);
+                self.sent_description = (version >= DESCRIBE_VERSION).then(Description::default);
                 self.backlog = Backlog::after(self.requested_after);
                 self.caught_up = None;
                 self.next_status_at = node.now;
@@ -199,7 +206,7 @@ impl Subscription {
                     node.raft.raise_term(entry.term)?;
                 }
                 self.backlog.push_entries(first, entries)?;
-                // Entries show that the member serves, but only until the observer has caught up: a lagging member sends some, too.
+                // While the observer catches up, entries count as service. Afterwards they do not, since a lagging member sends some, too.
                 if self.caught_up.is_none() {
                     self.uplink.was_served();
                 }
@@ -214,9 +221,9 @@ impl Subscription {
                 node.raft.raise_term(snapshot.last.term)?;
                 return Ok(Some(snapshot));
             }
-            // The member has sent all that it has (rule 2), and that does not reach the end of this node's log.
+            // The member has sent all that it has (rule 2), but no entry that confirms the tail of this node's log.
             ClientMessage::LedBy { id: Some(_), .. }
-                if !node.is_installing && self.backlog.has_gap(node.raft) =>
+                if !node.is_installing && self.backlog.has_unconfirmed_tail(node.raft) =>
             {
                 return Err(self.distrust_log_tail());
             }
@@ -239,7 +246,7 @@ impl Subscription {
         }
     }
 
-    /// Lets the next connection begin at the commit index. Returns the reason to close this one: it is replaced by the next.
+    /// Makes every later feed start at the commit index. Returns the reason to close this connection: a new one replaces it.
     fn distrust_log_tail(&mut self) -> CloseReason {
         self.distrusts_log_tail = true;
         self.backlog = Backlog::default();
@@ -269,11 +276,11 @@ impl Subscription {
                 self.uplink.disconnect(conn, why, node.requests);
             }
         }
-        self.reset_if_disconnected();
+        self.forget_feed_if_disconnected();
         status
     }
 
-    fn reset_if_disconnected(&mut self) {
+    fn forget_feed_if_disconnected(&mut self) {
         if !self.uplink.is_connected() {
             self.caught_up = None;
             self.backlog.end_connection();
@@ -320,8 +327,8 @@ impl Subscription {
         self.ask(question, ClientQuestion::Keys { keys: Vec::new(), read: read.into() });
     }
 
-    /// Returns what the observer waits for, which sets the timeouts of its connection. That is at least news, so that a silent member is
-    /// noticed. Returns `None` while the observer is disconnected and waits for its disk: then it needs no member.
+    /// Returns what the observer waits for, which sets the timeouts of its connection. Even when idle it expects some message
+    /// (`ForNews`), so that a silent member is noticed. Returns `None` while the observer is disconnected and waits for its disk: then it needs no member.
     fn waiting(&self, requests: &PendingRequests, is_installing: bool) -> Option<Waiting> {
         if self.waits_for_disk(is_installing) {
             self.uplink.is_connected().then_some(Waiting::ForNews)
@@ -336,7 +343,7 @@ impl Subscription {
     pub(super) fn keep_connected(&mut self, node: &mut Subscriber<'_>) {
         if let Some(waiting) = self.waiting(node.requests, node.is_installing) {
             self.uplink.keep_connected(waiting, node.requests);
-            self.reset_if_disconnected();
+            self.forget_feed_if_disconnected();
         }
         if self.uplink.is_connected() && self.next_status_at <= node.now {
             self.next_status_at = node.now + STATUS_INTERVAL;

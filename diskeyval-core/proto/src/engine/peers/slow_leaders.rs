@@ -1,23 +1,24 @@
 //! Moves leadership away from a machine that is clearly worse than a majority of the voters: one that has
 //! little bandwidth, is starved of CPU, or is far away.
 //!
-//! 1. Each voter times round trips to its leader. While they are slow, it sends a *complaint* to all members
-//!    (`round_trips.rs`).
-//! 2. The leader *yields*, that is, gives up its leadership, when a majority of all voters complain. A leader
-//!    with a higher priority than all of them stays, unless a voter reports that calls of its program fail.
-//! 3. To yield, the leader tries a leadership transfer, and then steps down. If it still seems to lead after
-//!    that, the other members close their links to it: the messages queued there would keep them following it.
-//! 4. A snapshot transfer to a new member fills the uplink of any leader, and would start again under the next
-//!    one. So while the leader reports that a snapshot transfer advances, it yields only if calls keep failing.
-//!    - A snapshot transfer to a stuck receiver sends no bytes, and is no excuse.
-//!    - A snapshot transfer that is slower than new writes arrive (`snapshot_transfers.rs`) is no excuse either,
-//!      once round trips take an election timeout.
-//!    - The snapshot delays the leader's reports to its receiver. So a member that receives a snapshot, or does
-//!      not vote, assumes that a snapshot transfer is in progress.
-//! 5. A loaded leader always looks worse than idle followers. So each time a leader yields, the voters back off:
-//!    they wait longer before they demand that of the next one. During that wait, a complaint has the urgency
-//!    `Patient`, and only shows in the status. After it, the urgency is `Due`: the leader has to yield. The highest
-//!    urgency is `CallsFail` (rules 2 and 4).
+//! Each voter times round trips to its leader (`round_trips.rs`). While they are slow, it sends a *complaint* to
+//! all members. Only voters complain. A complaint has one of three urgencies:
+//!
+//! - `Patient`: the leader is slow, but the voter is backing off. A loaded leader always looks worse than idle
+//!   followers, so each time a leader is replaced, the voters wait longer before they replace the next one.
+//! - `Due`: the leader should be replaced.
+//! - `CallsFail`: reads or writes of the voter's application fail, too.
+//!
+//! 1. A leader is replaced when a majority of all voters complain with at least `Due`, unless it has an excuse.
+//!    No excuse counts against a complaint with `CallsFail`.
+//! 2. The first excuse is a higher priority than that of every complaining voter.
+//! 3. The second excuse is a snapshot transfer that advances. That fills the uplink of any leader, and would start
+//!    again under the next one. The leader sends a notice of its progress to all members.
+//! 4. That notice queues behind the snapshot itself, so the receiver may not get it. A member that receives a
+//!    snapshot, or does not vote, therefore assumes the second excuse.
+//! 5. Replacing takes two steps. The leader *yields*: it tries a leadership transfer, and then steps down. The
+//!    other members wait for that, and then close their links to it, since the messages queued there would keep
+//!    them following it.
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
 
@@ -44,11 +45,12 @@ const GRACE_TIMEOUTS: u32 = 10;
 /// Election timeouts until a complaint expires, unless the voter repeats it.
 const COMPLAINT_TIMEOUTS: u32 = 4;
 
-/// Election timeouts for which a severe complaint is remembered. Round trips under load vary widely.
+/// Election timeouts for which a *severe* complaint is remembered: one whose round trip took a whole election
+/// timeout. Round trips under load vary widely, so one quick round trip must not end it.
 const SEVERE_COMPLAINT_TIMEOUTS: u32 = 20;
 
-/// Election timeouts until a snapshot transfer without reports counts as ended. Two intervals between
-/// reports are added.
+/// Election timeouts for which a notice of a snapshot transfer excuses the leader (rule 3). Two intervals between
+/// notices are added.
 const SNAPSHOT_REPORT_TIMEOUTS: u32 = 20;
 
 /// Election timeouts that a follower gives its leader to yield, before it closes the link.
@@ -80,7 +82,7 @@ pub(in crate::engine) struct SlowLeaders {
     last_slow_leader: Option<(NodeId, ReceivedComplaint)>,
 }
 
-/// The progress of replacing a slow leader, which takes two steps (rule 3).
+/// The progress of replacing a slow leader, which takes two steps (rule 5).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 enum Replacement {
     #[default]
@@ -107,6 +109,7 @@ impl SlowLeaders {
     pub(in crate::engine) fn on_leader_change(&mut self, node: &mut Parts<'_>) {
         let term = node.raft.term();
         if self.leader_of(term).is_some() {
+            // The leader of this term is known already.
             return;
         }
         let Some(leader) = node.raft.leader().cloned() else { return };
@@ -148,8 +151,8 @@ impl SlowLeaders {
         self.round_trips.end(from, now);
     }
 
-    /// Checks on the leader whether a snapshot transfer that excuses its slowness has advanced since the last
-    /// call. If so, records that and returns `true`, and the caller reports it to the members. `observer_chunks` is the total number of snapshot chunks sent to observers.
+    /// Leader only: checks whether a snapshot transfer that excuses its slowness has advanced since the last
+    /// call. If so, records that and returns `true`, and the caller notifies the members (rule 3). `observer_chunks` is the total number of snapshot chunks sent to observers.
     pub(in crate::engine) fn sample_snapshot_transfers(
         &mut self,
         node: &mut Parts<'_>,
@@ -158,9 +161,11 @@ impl SlowLeaders {
         let progress = self.snapshot_transfers.sample(node.raft, observer_chunks);
         let has_severe_complaint = node.now < self.severe_complaint_until;
         let is_excused = match progress {
+            // There is no transfer, or its receiver is stuck and takes no bytes.
             TransferProgress::None => false,
-            TransferProgress::Outrun => !has_severe_complaint,
-            TransferProgress::Gaining => true,
+            // Then the writes fill the uplink, too, and the transfer may never end.
+            TransferProgress::SlowerThanWrites => !has_severe_complaint,
+            TransferProgress::FasterThanWrites => true,
         };
         mutate!(is_excused, OutrunCopyExcuses => progress != TransferProgress::None);
         mutate!(is_excused, StuckCopyExcuses => match progress {
@@ -184,12 +189,13 @@ impl SlowLeaders {
         self.round_trips.record_snapshot_transfer(node.now, valid_for);
     }
 
-    /// Measures on a follower: judges the last round trips, begins the next ones, and
+    /// Follower only: judges the last round trips, begins the next ones, and
     /// complains if the leader is slow.
     #[cold]
     pub(in crate::engine) fn measure_round_trips(&mut self, node: &mut Parts<'_>) {
         let is_receiving_snapshot = node.snapshots.received_bytes().is_some();
         if is_receiving_snapshot {
+            // Rule 4.
             self.on_snapshot_transfer_progress(node);
         }
         let now = node.now;
@@ -241,7 +247,7 @@ impl SlowLeaders {
         }
     }
 
-    /// Records the complaint of a member (only voters count), and takes the next step of replacing the leader if it has to yield.
+    /// Records the complaint of a voter, and takes the next step of replacing the leader if it has to yield.
     /// Voters repeat their complaints after each measurement, so these steps need no timer.
     pub(in crate::engine) fn on_complaint(
         &mut self,
@@ -250,19 +256,20 @@ impl SlowLeaders {
         complaint: Complaint,
     ) {
         let configuration = node.raft.configuration();
-        if complaint.term != node.raft.term() || !configuration.has_name(from) {
+        if complaint.term != node.raft.term() || !configuration.has_member(from) {
             return;
         }
         let Some(leader) = self.leader_of(complaint.term) else { return };
         let received = ReceivedComplaint { complaint, received_at: node.now };
         self.store_complaint(from, received, node.settings.election_timeout);
 
-        // `Patient` is the lowest urgency, so every complaint counts here.
+        // Is the leader slow at all? `Patient` is the lowest urgency, so every complaint counts here.
         if !self.majority_complains(configuration, Urgency::Patient) {
             return;
         }
         let calls_fail = self.complaints.values().any(|last| last.complaint.urgency == Urgency::CallsFail);
         mutate!(calls_fail, PreferredLeaderYields => true);
+        // The two excuses (rules 2 and 3).
         let leader_priority = node.raft.priority_of(&leader);
         let is_preferred = self.complaints.keys().all(|id| node.raft.priority_of(id) < leader_priority);
         let is_excused = is_preferred || self.round_trips.has_snapshot_transfer(node.now);
@@ -272,13 +279,14 @@ impl SlowLeaders {
         // From here on, the status names the leader as slow, even if this node takes no step.
         self.last_slow_leader = Some((leader.clone(), received));
 
-        // A member that does not vote may be the receiver of a snapshot transfer, which delays the reports.
+        // A member that does not vote assumes the second excuse (rule 4).
         let assumes_snapshot_transfer =
             !node.raft.is_leader() && !configuration.counts(&node.own.id, node.own.incarnation);
         mutate!(assumes_snapshot_transfer, LearnerBreaksOffItsCopy => false);
         if assumes_snapshot_transfer && !calls_fail {
             return;
         }
+        // No excuse is left (rule 1).
         if self.majority_complains(configuration, Urgency::Due) {
             self.replace_leader(node, &leader, complaint);
         }
@@ -318,7 +326,7 @@ impl SlowLeaders {
         }
     }
 
-    /// Takes a step on the leader: first a leadership transfer to a voter that complains, then stepping down.
+    /// Leader only: takes a step, first a leadership transfer to a voter that complains, then stepping down.
     fn yield_leadership(&mut self, node: &mut Parts<'_>, complaint: Complaint) {
         if self.replacement == Replacement::NotBegun {
             node.report_decision(format!("gives up its leadership: {}", describe(complaint)));
@@ -330,7 +338,7 @@ impl SlowLeaders {
         }
     }
 
-    /// Takes a step on a follower: first waiting for the leader to yield, then closing the link to it.
+    /// Follower only: takes a step, first waiting for the leader to yield, then closing the link to it.
     fn abandon_leader(&mut self, node: &mut Parts<'_>, leader: &NodeId) {
         let timeout = node.settings.election_timeout;
         if self.replacement == Replacement::NotBegun {
@@ -350,7 +358,7 @@ impl SlowLeaders {
         } else {
             ("was too slow to stay leader", STATUS_RETENTION)
         };
-        if node.now.since(*received_at) >= max_age || !node.raft.configuration().has_name(slow) {
+        if node.now.since(*received_at) >= max_age || !node.raft.configuration().has_member(slow) {
             return None;
         }
         let why = describe(*complaint);

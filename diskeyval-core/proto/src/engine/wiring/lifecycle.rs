@@ -15,6 +15,8 @@
 //! - `Damaged` waits for a reset (`reset.rs`) or a recovery (`recovery.rs`), and then opens the directory again. A reset can also
 //!   lead from `Serving` back to `Opening`.
 //!
+//! With *discovery*, nodes find each other through DNS and manage the membership themselves. Such a node is called a *replica*.
+//!
 //! A fault that endangers the guarantees of the node leads from any phase to `Halted`. [`Phase::leads_to`] lists all transitions.
 
 use alloc::boxed::Box;
@@ -199,7 +201,7 @@ impl Engine {
         }
         let status = self.bootstrap.check(self.now, self.transport.peers());
         if self.has_peer_in_other_cluster() {
-            // The peer's cluster has a committed genesis, and the genesis in this log is uncommitted, so it is dropped.
+            // Our genesis is uncommitted, and that of the peer is committed, so drop ours.
             self.raft.drop_bootstrap();
         }
         // A node that was reset may have belonged to a cluster before, and one that joins expects an existing cluster.
@@ -258,7 +260,7 @@ impl Engine {
         };
         match opener.done(op, result) {
             Ok(()) => {
-                self.report_reset();
+                self.report_reset_if_any();
                 self.continue_opening();
             }
             Err(fault) => self.on_opening_fault(fault),
@@ -271,7 +273,7 @@ impl Engine {
             self.effects.push_back(Effect::Event(Event::Rotten(corruption)));
         }
         if self.snapshots.is_installing() {
-            // The rewritten log would start after another snapshot than the log in memory.
+            // Until the installation ends, the durable snapshot and the base of the log in memory may differ.
             return;
         }
         let log_bytes = self.raft.log().bytes();
@@ -321,13 +323,14 @@ impl Engine {
     #[inline(never)]
     pub(in crate::engine) fn check_autopilot(&mut self) {
         let is_handover_over = self.autopilot.continue_handover(parts!(self), &self.observer);
-        if is_handover_over && let Some(ending) = self.phase.handover() {
-            self.begin_stop(ending.stop_requests.clone());
+        if is_handover_over && let Some(handover) = self.phase.handover() {
+            self.begin_stop(handover.stop_requests.clone());
         }
         if self.phase.takes_part() {
             let may_observe = !self.is_handing_over() && !self.recovery.is_under_way();
             let parts = parts!(self);
             self.autopilot.check_founding(parts, &self.observer);
+            // Operations are numbered in sequence, so the next id counts the work of the disk.
             self.autopilot.report_progress(parts, self.disk.next_op);
             self.observer.check_observing(parts, may_observe);
             self.autopilot.steer(parts, &self.observer);
@@ -386,7 +389,7 @@ impl Engine {
 
     /// Ends all pending requests, except for the requests to stop.
     ///
-    /// A request that cannot have taken effect is refused. For any other, the outcome is unknown, because of `fault` or else the stop.
+    /// Each part refuses its requests that cannot have taken effect. For the others, the outcome is unknown, because of `fault` or else the stop.
     pub(super) fn close_requests(&mut self, refusal: &Refusal, fault: Option<&Fault>) {
         self.requests.close(fault);
         self.observer.end_feed(parts!(self), &CloseReason::Stopping);

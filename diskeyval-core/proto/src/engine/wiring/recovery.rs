@@ -304,7 +304,7 @@ fn snapshot_of_backup(
     held.last.term = Term(1);
     let next = held
         .alone(&own.id, own.incarnation, cluster, Succession::Restore(date))
-        .filter(|next| next.last.index <= Index::MAX_KEPT);
+        .filter(|next| next.last.index <= Index::MAX_VALID);
     let next =
         next.ok_or_else(|| nothing_to_recover("there are no revisions left above those of the backup"))?;
     let report = Report {

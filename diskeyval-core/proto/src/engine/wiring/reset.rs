@@ -113,7 +113,7 @@ impl Engine {
     }
 
     /// Reports a completed reset.
-    pub(super) fn report_reset(&mut self) {
+    pub(super) fn report_reset_if_any(&mut self) {
         let Phase::Opening(opener) = &mut self.phase else { return };
         let Some(reset) = opener.opening.take_completed_reset() else { return };
         // A recovery has its own report.

@@ -1,6 +1,6 @@
 //! A leaf of the B+tree that holds the keys.
 //!
-//! A *pair* is a key with its value. A small pair is *packed*: it is a *record* in the one buffer of its leaf.
+//! A *pair* is a key with its value. A small pair may be *packed*: it is a *record* in the one buffer of its leaf.
 //! Any other pair is *loose*: it keeps its own allocations, and its record is empty.
 //!
 //! ```text
@@ -54,7 +54,7 @@ pub(crate) struct Pair<'a, V, const N: usize = LEAF_WIDTH> {
 ///
 /// Invariants, checked by `check`:
 ///
-/// 1. The record of pair `i` lies between `ends[i - 1]` and `ends[i]`, and the last one ends with the buffer.
+/// 1. The record of pair `i` lies between `ends[i - 1]` (0 for the first) and `ends[i]`, and the last one ends with the buffer.
 /// 2. A pair is loose exactly if its bit is set, and then its record is empty. `loose` has these pairs in order.
 /// 3. Neither vector keeps much more memory than it uses.
 #[derive(Clone, Hash)]

@@ -95,7 +95,7 @@ impl ClientLinks {
     /// Returns the observers that this node serves, without those that only inquire.
     pub(crate) fn described_observers(&self) -> impl Iterator<Item = (NodeId, Description)> {
         self.links.values().filter_map(|link| {
-            let feed = link.feed.as_ref().filter(|feed| feed.after != Index::MAX_KEPT)?;
+            let feed = link.feed.as_ref().filter(|feed| feed.after != Index::MAX_VALID)?;
             Some((NodeId::new(&link.name).ok()?, feed.description.clone()))
         })
     }

@@ -21,9 +21,9 @@ pub(super) enum TransferProgress {
     /// There is no transfer, or it is stuck.
     None,
     /// The transfer advances, but does not gain on the writes.
-    Outrun,
+    SlowerThanWrites,
     /// The transfer gains on the writes.
-    Gaining,
+    FasterThanWrites,
 }
 
 /// The state of all transfers at the last sample.
@@ -50,9 +50,9 @@ impl Shortfall {
         if !has_advanced {
             TransferProgress::None
         } else if self.0 > CHUNK_BYTES {
-            TransferProgress::Outrun
+            TransferProgress::SlowerThanWrites
         } else {
-            TransferProgress::Gaining
+            TransferProgress::FasterThanWrites
         }
     }
 }
@@ -95,7 +95,9 @@ mod tests {
         let received = |sample: u64| if sample % 8 == 7 { CHUNK_BYTES } else { 0 };
         let written = CHUNK_BYTES * eighths_written / 64;
         (0..100)
-            .filter(|sample| shortfall.update(written, received(*sample), true) == TransferProgress::Gaining)
+            .filter(|sample| {
+                shortfall.update(written, received(*sample), true) == TransferProgress::FasterThanWrites
+            })
             .count()
     }
 
