@@ -609,9 +609,9 @@ impl PendingRequests {
     /// Returns the number of a read-index request that has to be sent to the leader now, for all waiting
     /// reads, and whether a lease is enough.
     #[inline]
-    pub(crate) fn take_question(&mut self) -> Option<(u64, bool)> {
+    pub(crate) fn take_read_index_request(&mut self) -> Option<(u64, bool)> {
         self.route.as_ref()?;
-        self.reads.take_question(self.now)
+        self.reads.take_read_index_request(self.now)
     }
 
     /// The leader has answered a read-index request. `None` means that it does not lead.

@@ -114,7 +114,7 @@ fn profile(node: Facts<'_>, introduction: &Introduction, age: Duration) -> Profi
 
 impl Autopilot {
     /// Begins the next membership change if this node leads, and sets how often and where to probe.
-    pub(super) fn steer(&mut self, node: &mut Parts<'_>, observer: &Observer) {
+    pub(super) fn manage_members_and_probes(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         self.check_settled(node, observer);
         let waits_for_disk = observer.disk_obstacle(node.facts()).is_some();
         if let Some(replicas) = node.transport.replicas_mut() {
@@ -152,7 +152,7 @@ impl Autopilot {
     }
 
     /// Founds the cluster if this node may, and gives a founding up if there is a cluster already.
-    pub(super) fn check_founding(&mut self, node: &mut Parts<'_>, observer: &Observer) {
+    pub(super) fn found_cluster_if_allowed(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         if node.raft.is_bootstrapped() {
             return;
         }

@@ -22,5 +22,5 @@ pub(super) struct Disk {
     pub(super) times: DiskTimes,
     /// The records that were read from the storage.
     #[cfg(any(test, feature = "inspect"))]
-    pub(super) found: Option<Vec<Record>>,
+    pub(super) records_at_open: Option<Vec<Record>>,
 }

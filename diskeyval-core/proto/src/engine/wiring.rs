@@ -1,10 +1,17 @@
 //! The `impl` blocks of [`Engine`](super::Engine). They connect the other parts, which do not know `Engine`.
+//!
+//! | Module | Handles |
+//! |---|---|
+//! | `asking`, `local_reads` | requests of the program and of clients; reads that need no turn of the engine |
+//! | `client_admission` | whether remote clients are served |
+//! | `deliveries`, `messages` | events of the transport; messages between nodes besides consensus |
+//! | `committed`, `snapshots` | applying committed entries; writing and installing snapshots |
+//! | `lifecycle`, `reset`, `recovery` | start and stop; starting again empty; going on as the only survivor |
+//! | `standing`, `memory_reports`, `inspect` | the status; the driver's reports of memory; access for the simulator |
 
-// Requests of the program and of clients.
 mod asking;
 mod client_admission;
 pub(super) mod committed;
-// Links and messages from the transport.
 mod deliveries;
 #[cfg(any(test, feature = "inspect"))]
 mod inspect;
@@ -15,5 +22,4 @@ mod messages;
 pub(super) mod recovery;
 mod reset;
 mod snapshots;
-// The status of the node.
 pub(super) mod standing;

@@ -390,8 +390,8 @@ impl Expiries {
         }
     }
 
-    /// Returns the hash of the expiries, the leases and the time. It is zero while there are none, and the
-    /// time is zero.
+    /// Returns the hash of the expiries, the leases and the time. It is zero if there are no expiries or leases
+    /// and the time is zero.
     pub(super) fn hash(&self) -> u128 {
         self.hash.wrapping_add(u128::from(self.time) << 64)
     }
@@ -429,16 +429,20 @@ impl ExpiriesToFree {
 
 /// Builds [`Expiries`] from a snapshot: first the leases, and then the keys in ascending order.
 #[derive(Clone)]
-pub(super) struct Loading {
+pub(super) struct ExpiriesLoader {
     /// Everything but `keys`.
     expiries: Expiries,
     /// The keys that were read so far.
     keys: TimedAscending<KeyExpiry>,
 }
 
-impl Loading {
+impl ExpiriesLoader {
     /// Begins with the time, the leases and their owners, from the head of a snapshot.
-    pub(super) fn new(time: u64, leases: Vec<(LeaseId, Lease)>, owners: Vec<(LeaseId, u128)>) -> Loading {
+    pub(super) fn new(
+        time: u64,
+        leases: Vec<(LeaseId, Lease)>,
+        owners: Vec<(LeaseId, u128)>,
+    ) -> ExpiriesLoader {
         let mut expiries = Expiries { time, ..Expiries::default() };
         for (id, lease) in leases {
             expiries.put_lease(id, lease);
@@ -446,7 +450,7 @@ impl Loading {
         for (id, owner) in owners {
             expiries.change_lease(id, |lease| lease.owner = owner);
         }
-        Loading { expiries, keys: TimedAscending::default() }
+        ExpiriesLoader { expiries, keys: TimedAscending::default() }
     }
 
     /// Adds the expiry of the next key. Returns `false` if the key is out of order, or its lease does not

@@ -1,10 +1,12 @@
 //! The journal: the operations that have taken effect, in the order of the log. The Redis port makes Pub/Sub messages and keyspace
 //! events of them. A node keeps a journal only while Redis clients subscribe, and the port is its only reader.
 //!
-//! Each operation is one *step*; a batch may also begin with notes for the reader
-//! ([`StepKind::Note`]). A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log.
-//! Steps of messages have their whole value, and steps of other keys only its first bytes. If the reader falls behind, the steps of
-//! other keys are dropped first, so that bulk writes do not push messages out.
+//! Each operation that has an effect is one *step*. A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels
+//! through the log. Steps of messages have their whole value, and steps of other keys only its first bytes. If the reader falls behind,
+//! the steps of other keys are dropped first, so that bulk writes do not push messages out.
+//!
+//! The operations of a Redis transaction do not show which commands they came from. To pass the names of the events through the log, the
+//! Redis port begins such a batch with checks that have no condition, and so no effect, and whose keys hold the names. These are *notes*.
 //!
 //! Watches (`history.rs`) would not do: they merge the operations of a batch on one key, and treat all keys alike.
 
@@ -46,8 +48,7 @@ pub struct Step {
 /// What an operation has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StepKind {
-    /// A *note*: a check without a condition, at the start of its batch. It has no effect. The Redis port encodes the events
-    /// of a transaction in its key.
+    /// A note: a check without a condition, at the start of its batch.
     Note,
     /// Nothing has changed. Only batches with a note have such steps, so that the note can name each
     /// operation by its position.
@@ -57,7 +58,7 @@ pub enum StepKind {
         /// Whether this write gave the key a time to live.
         expires: bool,
     },
-    /// A number was added.
+    /// The value was incremented.
     Added,
     /// The key has got a time to live, or lost it.
     Expiry {
@@ -92,7 +93,7 @@ pub(crate) struct Journal {
     /// The limit of `bytes`, above which steps are dropped.
     max_bytes: usize,
     /// The last entry that the journal reflects.
-    applied: Index,
+    last_index: Index,
 }
 
 impl Step {
@@ -108,39 +109,28 @@ impl JournalPage {
 }
 
 impl Journal {
-    pub(crate) fn new(scope: JournalScope, applied: Index, max_bytes: usize) -> Journal {
-        Journal { scope, page: JournalPage::default(), bytes: 0, max_bytes, applied }
+    pub(crate) fn new(scope: JournalScope, last_index: Index, max_bytes: usize) -> Journal {
+        Journal { scope, page: JournalPage::default(), bytes: 0, max_bytes, last_index }
     }
 
-    /// Moves the journal to the index of the state. If the state has jumped there, as by a snapshot, the steps
-    /// between are marked as lost.
-    pub(crate) fn skip_to(&mut self, applied: Index) {
-        if self.applied != applied {
-            let lost = applied.max(self.applied).0;
-            self.applied = applied;
-            self.page.messages_lost = lost;
-            self.page.others_lost = lost;
+    /// Moves the journal to the index of the state. If the state has jumped there, as by a snapshot or a reset, the
+    /// steps between are marked as lost.
+    pub(crate) fn skip_to(&mut self, index: Index) {
+        if self.last_index != index {
+            let lost_up_to = index.max(self.last_index).0;
+            self.last_index = index;
+            self.page.messages_lost = lost_up_to;
+            self.page.others_lost = lost_up_to;
         }
     }
 
     /// Adds the steps of an entry that was just applied. `operations` are those of its batch.
-    pub(crate) fn record(&mut self, index: Index, operations: Option<&Operations>, applied: &Applied) {
+    pub(crate) fn record(&mut self, index: Index, operations: Option<&Operations>, outcome: &Applied) {
         self.skip_to(Index(index.0 - 1));
-        self.applied = index;
-        // A remote client's retry of a batch also comes as `Decision::First`, but with the revision of its first attempt. It has no
-        // effect, so the guards below compare the revision.
-        match (applied, operations) {
-            (
-                Applied::Batch { decision: Decision::First(WriteResult::Batch(result)), updates, .. },
-                Some(operations),
-            ) if result.revision == index.0 && (result.applied || operations.independent) => {
-                self.record_batch(operations, &result.results, updates);
-            }
-            (
-                Applied::Batch { decision: Decision::First(WriteResult::OneSet(revision)), .. },
-                Some(operations),
-            ) if *revision == index.0 => {
-                self.record_batch(operations, &[OpResult::Set], &[]);
+        self.last_index = index;
+        match (outcome, operations) {
+            (Applied::Batch { decision: Decision::First(result), updates, .. }, Some(operations)) => {
+                self.record_batch_result(operations, result, updates);
             }
             (Applied::Write { update: Some(update), .. }, _) => self.record_update(update),
             (Applied::Expired { updates }, _) => {
@@ -152,6 +142,26 @@ impl Journal {
         }
         if self.bytes > self.max_bytes {
             self.shrink();
+        }
+    }
+
+    /// Adds the steps of a batch, if the last entry has carried it out.
+    fn record_batch_result(&mut self, operations: &Operations, result: &WriteResult, updates: &[Update]) {
+        // The retry of a remote client gets the result of its first attempt, with that earlier revision, and changes nothing.
+        let last_index = self.last_index;
+        let is_first_attempt = |revision: u64| revision == last_index.0;
+        match result {
+            WriteResult::Batch(result) if is_first_attempt(result.revision) => {
+                // A batch is all or nothing, unless its operations are independent.
+                let may_have_effect = result.applied || operations.independent;
+                if may_have_effect {
+                    self.record_batch(operations, &result.results, updates);
+                }
+            }
+            WriteResult::OneSet(revision) if is_first_attempt(*revision) => {
+                self.record_batch(operations, &[OpResult::Set], &[]);
+            }
+            _ => {}
         }
     }
 
@@ -205,7 +215,7 @@ impl Journal {
         let mut both =
             compact(&[key, if is_message { value } else { &value[..value.len().min(VALUE_PREFIX_BYTES)] }]);
         let value = both.split_off(key.len());
-        let step = Step { revision: self.applied.0, key: both, value, kind };
+        let step = Step { revision: self.last_index.0, key: both, value, kind };
         self.bytes += step.size();
         self.page.steps.push(step);
     }
@@ -214,11 +224,11 @@ impl Journal {
     #[cold]
     fn shrink(&mut self) {
         self.page.steps.retain(|step| step.key.starts_with(&self.scope.messages));
-        self.page.others_lost = self.applied.0;
+        self.page.others_lost = self.last_index.0;
         self.bytes = self.page.steps.iter().map(Step::size).sum();
         if self.bytes > self.max_bytes / 2 {
             self.page.steps = Vec::new();
-            self.page.messages_lost = self.applied.0;
+            self.page.messages_lost = self.last_index.0;
             self.bytes = 0;
         }
     }

@@ -33,7 +33,7 @@ use crate::bounded::bounded;
 use crate::kv::answers::Answers;
 use crate::kv::clients::Clients;
 use crate::kv::deletions::{Deletions, StoredDeletions};
-use crate::kv::expiries::{Expiries, KeyExpiry, Lease, Loading, MAX_LEASES};
+use crate::kv::expiries::{Expiries, ExpiriesLoader, KeyExpiry, Lease, MAX_LEASES};
 use crate::kv::machine::{Machine, pair_hash};
 use crate::kv::map::{Ascending, Emptied, Slot, is_small};
 use crate::kv::sessions::{Session, Sessions};
@@ -337,7 +337,7 @@ struct Partial {
     configuration: EntryId,
     members: Membership,
     sessions: (Sessions, Clients),
-    expiries: Loading,
+    expiries: ExpiriesLoader,
     deletions: Deletions,
     /// The hash of the whole state, as the head claims it.
     hash: u128,
@@ -528,7 +528,7 @@ impl Partial {
         let sessions = (Sessions::from_table(sessions, last.index.0)?, clients);
         let time = timing.time;
         mutate!(time, TimeNotInSnapshot => 0);
-        let expiries = Loading::new(time, timing.leases, of_clients.owners);
+        let expiries = ExpiriesLoader::new(time, timing.leases, of_clients.owners);
         mutate!(deletions, DeletionsNotInSnapshot => None);
         Some(Partial {
             level,

@@ -145,7 +145,7 @@ impl Leader {
         change: MemberChange,
         give_up_at: Instant,
     ) -> Result<(), ReconfigureError> {
-        if !common.log.has_entry_after_genesis() {
+        if !common.log.has_non_genesis_entry() {
             return Err(ReconfigureError::NotLeader);
         }
         match &mut self.change {

@@ -1,11 +1,11 @@
 //! Commit messages: they send the commit index to a follower when no entries follow that would carry it.
 //!
-//! Appends and heartbeats carry the commit index, too. So a commit message is postponed by [`PAUSE`], in case entries
+//! Appends and heartbeats carry the commit index, too. So a commit message is postponed by [`COMMIT_DELAY`], in case entries
 //! follow soon. It goes at once if the follower waits for it:
 //!
-//! 1. One of the entries is a write of the follower or of its clients.
+//! 1. A newly committed entry is a write of the follower or of its clients.
 //! 2. The follower has asked for a read.
-//! 3. One of the entries changes members or sessions, or begins a term.
+//! 3. A newly committed entry changes members or sessions, or begins a term.
 //! 4. Programs of the follower watch for changes. A follower with an older protocol version cannot report that,
 //!    so it is assumed to watch.
 //!
@@ -14,7 +14,7 @@
 //! A commit message is safe only for entries that the follower has acknowledged. But a slow follower may be waiting for an
 //! entry that the others have committed, and that it has not acknowledged yet. Such a follower gets an *empty append*, whose
 //! check of `prev` proves that the logs match. An append costs a reply, and the acknowledgement is usually about to
-//! arrive. So the empty append is sent only after the pause, even to a follower that waits.
+//! arrive. So the empty append is sent only after the delay, even to a follower that waits.
 
 use core::time::Duration;
 
@@ -32,7 +32,7 @@ use crate::types::{EntryId, Index, Instant, NodeId};
 const WATCH_REPORT_VERSION: u16 = 3;
 
 /// The longest time for which a commit message is postponed.
-const PAUSE: Duration = Duration::from_millis(1);
+const COMMIT_DELAY: Duration = Duration::from_millis(1);
 
 /// The commit messages that a leader has postponed.
 #[derive(Clone, Debug, Default, Hash)]
@@ -58,65 +58,100 @@ impl Common {
 impl Leader {
     /// Sends the commit index to each follower that does not know it yet, or postpones that.
     pub(super) fn send_commit_messages(&mut self, common: &mut Common, header: &AppendHeader) {
-        let is_pause_over = self.commit_messages.due_at.is_some_and(|at| common.now >= at);
-        let awaited_by_all = self.commit_messages.awaited_by_all;
+        let turn = CommitTurn {
+            header,
+            awaited_by_all: self.commit_messages.awaited_by_all,
+            is_delay_over: self.commit_messages.due_at.is_some_and(|at| common.now >= at),
+        };
         let mut is_postponed = false;
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
-            let progress = &mut follower.progress;
-
-            // Committed entries that the follower has not acknowledged need an empty append.
-            let is_behind_commit = common.commit > progress.matched.max(progress.sent_commit);
-            if is_behind_commit && is_waiting_for_commit(common, peer, progress, awaited_by_all) {
-                // `answers.reads` is drained in each turn, so the wait of a read is recorded for later turns.
-                progress.awaited = progress.awaited.max(common.commit);
-                let prev = progress.prev_for_empty_append(common, peer);
-                mutate!(prev, SlowFollowerWaits => None);
-                match prev {
-                    Some(prev) if is_pause_over => {
-                        progress.sent_commit = prev.index;
-                        common.send_leader_message(peer, LeaderMessage::Append(header.after(prev)));
-                    }
-                    Some(_) => is_postponed = true,
-                    None => {}
-                }
-            }
-
-            // For committed entries that the follower has acknowledged, a commit message suffices.
-            let commit = common.commit.min(progress.matched);
-            mutate!(commit, CommitNoticeUnclamped => if is_behind_commit { common.commit } else { commit });
-            if commit <= progress.sent_commit {
-                continue;
-            }
-            if !is_waiting_for_commit(common, peer, progress, awaited_by_all) {
-                if progress.is_held(common.now) {
-                    // The held entries will carry the commit index.
-                    continue;
-                }
-                if !is_pause_over {
-                    is_postponed = true;
-                    continue;
-                }
-            }
-            progress.sent_commit = commit;
-            common.send_leader_message(peer, LeaderMessage::Commit { term: common.term, commit });
+            is_postponed |=
+                turn.send_empty_append(common, peer, &mut follower.progress) == Sending::Postponed;
+            is_postponed |=
+                turn.send_commit_message(common, peer, &mut follower.progress) == Sending::Postponed;
         }
-        let due_at = self.commit_messages.due_at.unwrap_or(common.now + PAUSE);
+        let due_at = self.commit_messages.due_at.unwrap_or(common.now + COMMIT_DELAY);
         mutate!(is_postponed, PostponedCommitForgotten => false);
         self.commit_messages.due_at = is_postponed.then_some(due_at);
     }
 }
 
+/// What the decisions for all followers have in common, in one turn of the leader.
+struct CommitTurn<'h> {
+    header: &'h AppendHeader,
+    /// The last entry for which all followers wait.
+    awaited_by_all: Index,
+    /// Whether the postponed messages are due.
+    is_delay_over: bool,
+}
+
+#[derive(PartialEq, Eq)]
+enum Sending {
+    /// The message was sent, or is not needed.
+    Done,
+    /// The message has to be sent when the delay is over.
+    Postponed,
+}
+
+impl CommitTurn<'_> {
+    /// Tells a waiting follower of committed entries that it has not acknowledged.
+    #[inline(always)]
+    fn send_empty_append(&self, common: &mut Common, peer: &NodeId, progress: &mut Progress) -> Sending {
+        if !progress.is_behind(common.commit)
+            || !is_waiting_for_commit(common, peer, progress, self.awaited_by_all)
+        {
+            return Sending::Done;
+        }
+        // A read (rule 2) is visible for one turn only, so remember that the follower waits.
+        progress.awaited = progress.awaited.max(common.commit);
+        let prev = progress.prev_for_empty_append(common, peer);
+        mutate!(prev, SlowFollowerWaits => None);
+        let Some(prev) = prev else { return Sending::Done };
+        if !self.is_delay_over {
+            return Sending::Postponed;
+        }
+        progress.sent_commit = prev.index;
+        common.send_leader_message(peer, LeaderMessage::Append(self.header.after(prev)));
+        Sending::Done
+    }
+
+    /// Tells a follower of committed entries that it has acknowledged.
+    #[inline(always)]
+    fn send_commit_message(&self, common: &mut Common, peer: &NodeId, progress: &mut Progress) -> Sending {
+        let commit = common.commit.min(progress.matched);
+        mutate!(commit, CommitNoticeUnclamped => if progress.is_behind(common.commit) { common.commit } else { commit });
+        if commit <= progress.sent_commit {
+            return Sending::Done;
+        }
+        if !is_waiting_for_commit(common, peer, progress, self.awaited_by_all) {
+            if progress.is_held(common.now) {
+                // The held entries will carry the commit index.
+                return Sending::Done;
+            }
+            if !self.is_delay_over {
+                return Sending::Postponed;
+            }
+        }
+        progress.sent_commit = commit;
+        common.send_leader_message(peer, LeaderMessage::Commit { term: common.term, commit });
+        Sending::Done
+    }
+}
+
 impl Progress {
-    /// Returns the `prev` of an empty append, if this follower needs one: the last committed entry that was sent to it.
+    /// Returns `true` if this follower has neither acknowledged an entry, nor been told that the entry is committed.
+    #[inline(always)]
+    fn is_behind(&self, index: Index) -> bool {
+        index > self.matched.max(self.sent_commit)
+    }
+
+    /// Returns the `prev` of an empty append, if this follower waits and needs one: the last committed entry that was sent to it.
     fn prev_for_empty_append(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
         let Replication::Stream { next, .. } = self.replication else { return None };
         let index = common.commit.min(Index(next.0 - 1));
-        // `send_commit_messages` has just made this true. The checks of the simulator also ask for other followers.
         let is_waiting = self.awaited > self.sent_commit;
-        // An acknowledged entry needs only a commit message, and an entry whose commit was sent needs nothing.
-        let is_unacknowledged = index > self.matched.max(self.sent_commit);
         // A follower with a full disk has rejected the entry.
-        if !is_waiting || !is_unacknowledged || common.peers.full.contains(peer) {
+        if !is_waiting || !self.is_behind(index) || common.peers.full.contains(peer) {
             return None;
         }
         let term = common.log.term(index)?;
@@ -140,7 +175,7 @@ pub(super) fn is_waiting_for_commit(
 
 impl Raft {
     /// Returns `(follower, sent, owed)` for each linked follower, for the checks of the simulator. `sent` is the commit
-    /// index that was sent to it, and `owed` is the one that it has to get by the end of the pause.
+    /// index that was sent to it, and `owed` is the one that it has to get by the end of the delay.
     #[cfg(any(test, feature = "inspect"))]
     pub(crate) fn sent_commits(&self) -> impl Iterator<Item = (&NodeId, Index, Index)> {
         let leader = if let Role::Leader(leader) = &self.role { Some(leader) } else { None };

@@ -91,7 +91,7 @@ pub(super) struct LogStorage {
     /// The receipt for the last change of the log.
     log_receipt: Receipt,
     /// The last entry that was read from the disk at the start, or the end of an installed snapshot.
-    /// Truncation lowers it. Until the state machine reaches this index, it may be older than before the restart.
+    /// Truncation lowers it. Until the state machine has applied this index, it may be behind its state before the restart.
     pub(super) last_restored: Index,
     store: Store,
     /// The claims whose writes are not durable yet.
@@ -215,7 +215,7 @@ impl Common {
             metrics: Metrics::default(),
             fault: None,
         };
-        common.update_own_role();
+        common.update_voter_status();
         common
     }
 
@@ -355,7 +355,7 @@ impl Common {
         let index = self.log.push(entry);
         if let Some(members) = members {
             self.known.memberships.push((EntryId { index, term }, members));
-            self.update_own_role();
+            self.update_voter_status();
         }
         index
     }
@@ -382,7 +382,7 @@ impl Common {
             return;
         }
         self.known.memberships.retain(|(entry, _)| entry.index <= index);
-        self.update_own_role();
+        self.update_voter_status();
     }
 
     /// Compacts the log up to an index, but not beyond the durable snapshot.
@@ -419,7 +419,7 @@ impl Common {
         if self.known.memberships[0].1.is_joint() && is(Mutant::JointNotInSnapshot) {
             self.known.memberships[0].1.outgoing.clear();
         }
-        self.update_own_role();
+        self.update_voter_status();
         self.commit = last.index;
         self.disk.last_restored = last.index;
         debug_assert_eq!(self.log.base(), last, "the log continues at the end of the snapshot");
@@ -432,14 +432,13 @@ impl Common {
     }
 
     /// Returns `true` if this node belongs to a bootstrapped cluster: its log has an entry after the
-    /// genesis, or the genesis is known to be committed.
+    /// genesis (the first entry, which names the cluster), or the genesis is known to be committed.
     pub(super) fn is_bootstrapped(&self) -> bool {
-        self.log.has_entry_after_genesis() || self.commit > Index(0)
+        self.log.has_non_genesis_entry() || self.commit > Index(0)
     }
 
-    /// Sends a leader message. It need not wait for the disk.
+    /// Sends a leader message that carries no entries. It need not wait for the disk.
     pub(super) fn send_leader_message(&mut self, to: &NodeId, message: LeaderMessage) {
-        // The entries of an append are copied from the log when it is sent. These messages have none.
         let entry_count = 0;
         self.send(to.clone(), Outgoing::LeaderMessage(message, entry_count));
     }
@@ -568,7 +567,7 @@ impl Common {
     /// snapshot that the log follows.
     fn recall(&mut self, mut recalled: Recalled, base: Option<Base>) -> Result<Recalled, String> {
         self.incarnation = recalled.incarnation;
-        self.update_own_role();
+        self.update_voter_status();
         self.term = recalled.term;
         self.vote.candidate = recalled.vote.clone();
         if self.vote.candidate.is_some() && is(Mutant::BallotNotRecalled) {
@@ -645,7 +644,8 @@ impl Raft {
         self.common.disk.log_receipt.clone()
     }
 
-    /// Drops an acknowledgement that waits for a leader. That leader would send all later entries again.
+    /// Drops the acknowledgement of a snapshot that came from an observer's feed. No leader has asked for it, and a
+    /// leader that got it later would send all entries after that snapshot again.
     pub(crate) fn drop_acknowledgement(&mut self) {
         if self.common.leader.is_none() {
             self.common.outbox.pending_ack = None;

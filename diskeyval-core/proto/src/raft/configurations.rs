@@ -28,7 +28,7 @@ pub(super) struct KnownMembers {
     own_role: OwnRole,
 }
 
-/// The role of this node in the configuration that is in force. [`Common::update_own_role`] updates it.
+/// The role of this node in the configuration that is in force. [`Common::update_voter_status`] updates it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct OwnRole {
     is_voter: bool,
@@ -71,7 +71,7 @@ impl Common {
     }
 
     /// Updates the cached role. Call this after each change of the configurations or of the own incarnation.
-    pub(super) fn update_own_role(&mut self) {
+    pub(super) fn update_voter_status(&mut self) {
         self.known.own_role = self.compute_own_role();
     }
 

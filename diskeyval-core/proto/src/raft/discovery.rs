@@ -30,7 +30,7 @@ impl Raft {
         };
         let is_settled = entry.index <= self.common.commit && !members.is_joint() && leader.change.is_none();
         let may_begin = leader.accepts_proposals(&self.common) && leader.is_established(&self.common);
-        (is_settled && may_begin && self.common.log.has_entry_after_genesis()).then_some(members)
+        (is_settled && may_begin && self.common.log.has_non_genesis_entry()).then_some(members)
     }
 
     /// Returns `true` if this node leads, and the admitted process of a member is linked and has caught up.
@@ -60,7 +60,7 @@ impl Raft {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(from)
         {
-            follower.progress.reports = follower.progress.reports.wrapping_add(1);
+            follower.progress.receiving_reports = follower.progress.receiving_reports.wrapping_add(1);
         }
     }
 

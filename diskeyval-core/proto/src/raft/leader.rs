@@ -43,7 +43,7 @@ pub(super) struct Leader {
     pub(super) followers: SmallMap<NodeId, Follower>,
     /// The last entry that is known to be durable in the leader's own log.
     pub(super) own_matched: Index,
-    /// The last own entry that is durable or waits for the disk. `own_matched` follows it.
+    /// The last own entry that is durable or waits for the disk. `own_matched` catches up with it as writes become durable.
     own_pending: Index,
     /// The index of the first entry of this term. Until it is committed, no read is answered and no member is
     /// admitted.
@@ -134,7 +134,7 @@ impl Leader {
             leader.link_up(common, &peer, incarnation);
         }
         for follower in leader.followers.values_mut() {
-            // The election counts as contact: a follower has just voted, or will soon report another leader.
+            // CheckQuorum counts the silence of each follower from the election on.
             follower.progress.last_contact = Some(common.now);
         }
         leader.heartbeat(common);
@@ -143,10 +143,10 @@ impl Leader {
 
     /// Appends the first entry of this term: a no-op, or the genesis if the cluster is not bootstrapped yet.
     fn append_first_entry(&mut self, common: &mut Common) {
-        if common.log.has_entry_after_genesis() && is(Mutant::NoOpeningEntry) {
+        if common.log.has_non_genesis_entry() && is(Mutant::NoOpeningEntry) {
             return;
         }
-        let payload = if common.log.has_entry_after_genesis() {
+        let payload = if common.log.has_non_genesis_entry() {
             Payload::Noop
         } else {
             // The genesis of an earlier leader may be uncommitted. Only an entry of this term can commit it, so
@@ -171,6 +171,8 @@ impl Leader {
 
     /// Starts replication to a peer. It probably holds everything before the first entry of this term, so
     /// replication starts with that entry, or at the end of the log if the peer may have been an observer.
+    ///
+    /// Does nothing for a node that is no member, has lost entries, or runs a release that cannot read this log.
     pub(super) fn link_up(&mut self, common: &Common, peer: &NodeId, incarnation: Incarnation) {
         self.seats_checked_for = None;
         let configuration = common.configuration();
@@ -304,7 +306,8 @@ impl Leader {
             .filter(move |(id, progress)| configuration.counts(id, progress.incarnation))
     }
 
-    /// Does the work of one heartbeat interval: measures lag, retries appends, and sends the heartbeats.
+    /// Does the work of one heartbeat interval: measures lag, advances the comparison of state hashes, retries
+    /// appends, sends the heartbeats, and lets members with damaged files start again empty.
     fn heartbeat(&mut self, common: &mut Common) {
         self.heartbeat_at = common.now + common.settings.heartbeat;
         let previous_commit = self.commit_at_heartbeat;
@@ -319,14 +322,17 @@ impl Leader {
         let overdue_round = self.retry_overdue_appends(common);
         let round = self.heartbeat_round(common, overdue_round);
         self.send_heartbeats(common, round);
-        self.permit_resets(common);
+        self.permit_damaged_members_to_reset(common);
     }
 
     /// Handles the appends that are *overdue*: unanswered for an election timeout.
     ///
-    /// Links deliver in order, so a follower that confirms a later round has received the append, and dropped it.
-    /// Only then is the append sent again. If an overdue append may still be on its way, this returns the last
-    /// round that was sent before it, so that the heartbeat can carry a later one.
+    /// An overdue append may still be on its way, and sending it again would only fill the link. But links deliver
+    /// in order: if a follower confirms a round that was sent after the append, it has received the append and
+    /// dropped it. Only then is the append sent again.
+    ///
+    /// Returns the highest round that was sent before any append that is still overdue, so that the next heartbeat
+    /// can carry a later round.
     fn retry_overdue_appends(&mut self, common: &Common) -> Option<u64> {
         let sent_by = common.now - common.settings.election_timeout;
         let mut overdue_round = None;
@@ -342,6 +348,7 @@ impl Leader {
     /// Returns the round that a periodic heartbeat carries. Zero means that nothing waits for a confirmation.
     fn heartbeat_round(&self, common: &mut Common, overdue_round: Option<u64>) -> u64 {
         if let Some(read_round) = self.rounds.current() {
+            // Reads go first. An overdue append waits for the round after this one, if need be.
             return read_round;
         }
         if self.lease.is_enabled() {
@@ -406,7 +413,7 @@ impl Leader {
     /// Returns `true` if the cluster is bootstrapped, and this leader is still a voter.
     pub(super) fn may_append(&self, common: &Common) -> bool {
         // The leader appends the first entry after the genesis by itself, once the genesis is committed.
-        common.log.has_entry_after_genesis() && common.is_voter()
+        common.log.has_non_genesis_entry() && common.is_voter()
     }
 
     /// Appends an entry of this term, and returns its index. Replication starts at the end of the turn.
@@ -414,14 +421,14 @@ impl Leader {
         debug_assert!(common.has_voted_for_itself(), "a leader appends only in the term that it has won");
         debug_assert!(!self.has_sent_timeout_now(), "nothing is appended while a successor campaigns");
         debug_assert!(
-            common.log.has_entry_after_genesis()
+            common.log.has_non_genesis_entry()
                 || self.is_established(common)
                 || matches!(payload, Payload::Genesis(_)),
             "only a genesis follows an uncommitted genesis"
         );
         let entry = Entry::new(common.term, payload);
         let changes_members = matches!(entry.payload, Payload::Genesis(_) | Payload::Members(_));
-        // All followers learn at once that such an entry is committed (`commit_message.rs`).
+        // Followers learn at once of the commit of anything but a write or a tick (`commit_message.rs`).
         let is_awaited = !matches!(entry.payload, Payload::Write(_) | Payload::Tick(_));
         let index = common.push(entry);
         if is_awaited {
@@ -472,11 +479,12 @@ impl Leader {
         if !follower.linked || progress.incarnation != incarnation {
             return Ok(());
         }
+        // During a snapshot transfer, the silence of a voter raises the election timeout (`patience.rs`, rule 3).
         if common.expects_snapshot_transfer() && common.configuration().counts(from, incarnation) {
             common.record_silence(progress.last_contact);
         }
         progress.last_contact = Some(common.now);
-        progress.last_contact_was_a_forward = false;
+        progress.last_contact_was_forwarded_write = false;
         match *message {
             DurableMessage::Appended { matched, .. } => {
                 // A follower cannot hold more of our log than exists.
@@ -509,11 +517,13 @@ impl Leader {
                     common.metrics.append_entries_retries += 1;
                 }
             }
-            // No real round: the follower reports that a long message is arriving (`narrow_links.rs`). With a full
-            // disk that is no progress, and the next arm ignores the report, as no such round was sent.
-            DurableMessage::Confirmed { round: RECEIVING, .. } if !common.peers.full.contains(from) => {
-                self.last_progress_at = common.now;
-                progress.reports = progress.reports.wrapping_add(1);
+            // Not a round: a long message is still arriving at the follower (`narrow_links.rs`). That is progress,
+            // unless its disk is full.
+            DurableMessage::Confirmed { round: RECEIVING, .. } => {
+                if !common.peers.full.contains(from) {
+                    self.last_progress_at = common.now;
+                    progress.receiving_reports = progress.receiving_reports.wrapping_add(1);
+                }
             }
             DurableMessage::Confirmed { round, compared, .. } => {
                 if round <= progress.sent_round {
@@ -544,7 +554,7 @@ impl Leader {
         Ok(())
     }
 
-    /// Records the state hash that a voter reports. If the verdict is against this node, it halts.
+    /// Records the state hash that a voter reports. If the comparison shows that this node's state has diverged, it halts.
     fn record_state_hash(
         &mut self,
         common: &mut Common,
@@ -635,7 +645,7 @@ impl Leader {
         })
     }
 
-    /// Sets the snapshot that is being sent to a follower. Zero means that the previous one is of no use.
+    /// Sets the snapshot that is being sent to a follower. Zero means none: the transfer has to begin again.
     pub(super) fn set_snapshot_in_transfer(&mut self, peer: &NodeId, entry: EntryId) {
         if let Some(Replication::Snapshot { last }) =
             self.followers.get_mut(peer).map(|follower| &mut follower.progress.replication)

@@ -98,7 +98,8 @@ impl Leader {
                 continue;
             }
             let was_linked = common.peers.versions.contains_key(&seat.id);
-            let is_known = was_linked || seat.bound.is_some_and(|bound| bound.was_drawn_with(level));
+            let is_known =
+                was_linked || seat.bound.is_some_and(|bound| bound.was_created_by_release_with(level));
             if was_linked && !common.speaks(&seat.id, level) {
                 old.push(seat.id.clone());
             } else if seat.bound.is_some() && !is_linked(seat) && !(is_known && has_majority) {

@@ -351,7 +351,7 @@ impl Log {
     }
 
     /// Returns `true` if the log contains, or contained, an entry other than the genesis.
-    pub(crate) fn has_entry_after_genesis(&self) -> bool {
+    pub(crate) fn has_non_genesis_entry(&self) -> bool {
         self.last().index > self.last_genesis
     }
 
@@ -387,13 +387,13 @@ mod tests {
     #[test]
     fn a_log_is_bootstrapped_by_any_entry_but_a_genesis() {
         let mut log = log(&[]);
-        assert!(!log.has_entry_after_genesis());
+        assert!(!log.has_non_genesis_entry());
         log.push(Entry::new(Term(2), genesis()));
-        assert!(!log.has_entry_after_genesis(), "a later leader's copy");
+        assert!(!log.has_non_genesis_entry(), "a later leader's copy");
         log.push(Entry::new(Term(2), Payload::Noop));
-        assert!(log.has_entry_after_genesis());
+        assert!(log.has_non_genesis_entry());
         log.truncate_after(Index(2));
-        assert!(!log.has_entry_after_genesis(), "truncation undoes it");
+        assert!(!log.has_non_genesis_entry(), "truncation undoes it");
         log.truncate_after(Index(0));
         assert_eq!((log.genesis(), log.bytes(), log.last()), (None, 0, EntryId::default()));
     }
@@ -464,11 +464,11 @@ mod tests {
         assert_eq!(log.take_next(Index(5)), Some((Index(5), Payload::Noop)));
         log.release(Index(5));
         assert_eq!((log.bytes(), log.untaken_bytes(), log.last()), (0, 0, EntryId::new(5, 5)));
-        assert!(log.has_entry_after_genesis() && log.genesis().is_some(), "it is the same log");
+        assert!(log.has_non_genesis_entry() && log.genesis().is_some(), "it is the same log");
         assert_eq!(log.push(Entry::new(Term(6), Payload::Noop)), Index(6));
         log.truncate_after(Index(5));
         assert_eq!(log.last(), EntryId::new(5, 5));
-        assert!(log.has_entry_after_genesis() && log.genesis().is_some());
+        assert!(log.has_non_genesis_entry() && log.genesis().is_some());
     }
 
     #[test]
@@ -486,7 +486,7 @@ mod tests {
         let Payload::Genesis(genesis) = genesis() else { unreachable!() };
         log.reset((EntryId::new(3, 4), Level::One), genesis);
         assert_eq!((log.base(), log.last(), log.bytes()), (EntryId::new(3, 4), EntryId::new(3, 4), 0));
-        assert!(log.has_entry_after_genesis());
+        assert!(log.has_non_genesis_entry());
         log.push(Entry::new(Term(4), Payload::Noop));
         assert_eq!(log.take_next(Index(9)), Some((Index(4), Payload::Noop)));
     }

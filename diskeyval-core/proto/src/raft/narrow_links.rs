@@ -42,10 +42,10 @@ impl Raft {
                     && is_due(follower.progress.last_contact)
                 {
                     // A follower that answers heartbeats has no acknowledgement waiting.
-                    if follower.progress.last_contact_was_a_forward {
+                    if follower.progress.last_contact_was_forwarded_write {
                         leader.last_progress_at = common.now;
                     }
-                    follower.progress.last_contact_was_a_forward = true;
+                    follower.progress.last_contact_was_forwarded_write = true;
                     follower.progress.last_contact = Some(common.now);
                 }
             }

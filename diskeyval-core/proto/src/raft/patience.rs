@@ -13,7 +13,7 @@
 //! 3. A snapshot transfer fills the uplink of any leader, whose heartbeats then arrive in bursts. So during a
 //!    snapshot transfer, the silence between a leader and a voter counts as a delay, once it has ended. A
 //!    node expects a transfer when the leader reports one, and when a learner links to it (`Raft::link_up`).
-//! 4. Patience postpones only this node's own elections and step-downs. Read leases, and the time for which a node
+//! 4. Patience postpones only what this node decides by itself, such as an election or a step-down. Read leases, and the time for which a node
 //!    refuses votes after contact with a leader, keep the configured election timeout. So no rule of safety
 //!    depends on patience, and healthy followers replace a slow leader as quickly as without it.
 //!
@@ -209,6 +209,7 @@ impl Raft {
     #[inline]
     pub(super) fn next_measurement_at(&self) -> Option<Instant> {
         let Common { patience, leader, now, settings, .. } = &self.common;
+        // A non-voter without a leader has no timeout to adapt.
         let measures = patience.max_timeout.is_some() && (leader.is_some() || self.common.is_voter());
         measures.then(|| *now + settings.two_heartbeats)
     }
@@ -278,6 +279,7 @@ impl Raft {
             time_out_of_office.zip(patience.max_timeout).is_some_and(|(time, max)| time <= max);
         mutate!(was_false_alarm, FalseAlarmIsForgotten => false);
         if was_false_alarm {
+            // Counting the patience itself as a delay triples it.
             self.record_delay(self.patience());
         }
     }

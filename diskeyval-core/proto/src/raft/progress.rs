@@ -27,7 +27,7 @@ pub(crate) struct Progress {
     /// The last answer in our term.
     pub(crate) last_contact: Option<Instant>,
     /// The last contact was a forwarded write, and no answer (`narrow_links.rs`).
-    pub(super) last_contact_was_a_forward: bool,
+    pub(super) last_contact_was_forwarded_write: bool,
     /// The highest round that was sent on this link.
     pub(crate) sent_round: u64,
     /// The highest round that the follower has confirmed on this link.
@@ -35,7 +35,7 @@ pub(crate) struct Progress {
     /// The last reported progress of a snapshot transfer.
     pub(crate) received: Option<(EntryId, u64)>,
     /// How often the follower has reported that it receives a long message, or writes a snapshot.
-    pub(crate) reports: u32,
+    pub(crate) receiving_reports: u32,
 }
 
 /// How entries are sent.
@@ -86,11 +86,11 @@ impl Progress {
             is_spare: false,
             held_until: None,
             last_contact: None,
-            last_contact_was_a_forward: false,
+            last_contact_was_forwarded_write: false,
             sent_round: 0,
             confirmed_round: 0,
             received: None,
-            reports: 0,
+            receiving_reports: 0,
         }
     }
 

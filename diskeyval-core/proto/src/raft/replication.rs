@@ -35,7 +35,7 @@ impl Leader {
                     earlier(self.pacing.due_at, progress.held_until.filter(|at| *at > common.now));
                 continue;
             }
-            while let Some((append, entry_count)) = next_append(progress, common, &header) {
+            while let Some((append, entry_count)) = take_next_append(progress, common, &header) {
                 common.metrics.append_entries_sent += 1;
                 common
                     .send(peer.clone(), Outgoing::LeaderMessage(LeaderMessage::Append(append), entry_count));
@@ -49,8 +49,13 @@ impl Leader {
 }
 
 /// Returns the next append message for a follower, if one may be sent now, and the number of its entries.
+/// Records the append as in flight, or marks the follower as needing a snapshot.
 /// The entries themselves are copied from the log when the message is sent.
-fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) -> Option<(Append, usize)> {
+fn take_next_append(
+    progress: &mut Progress,
+    common: &Common,
+    header: &AppendHeader,
+) -> Option<(Append, usize)> {
     let last = common.log.last().index;
 
     let from = match &progress.replication {
@@ -83,11 +88,11 @@ fn next_append(progress: &mut Progress, common: &Common, header: &AppendHeader) 
     let sent_up_to = Index(prev.index.0 + entry_count as u64);
     debug_assert!(sent_up_to <= last, "the next index is at most one after the log");
     debug_assert!(entry_count <= MAX_BATCH_ENTRIES, "an append fits a frame");
-    let sent = InFlight { sent: progress.sent(common.now), last: sent_up_to, bytes: size };
+    let append = InFlight { sent: progress.sent(common.now), last: sent_up_to, bytes: size };
     match &mut progress.replication {
-        Replication::Probe { asked, .. } => *asked = Some(sent),
+        Replication::Probe { asked, .. } => *asked = Some(append),
         Replication::Stream { next, in_flight, bytes } => {
-            in_flight.push_back(sent);
+            in_flight.push_back(append);
             *bytes += size;
             *next = sent_up_to.next();
         }

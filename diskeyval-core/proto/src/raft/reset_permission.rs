@@ -47,7 +47,7 @@ impl Leader {
     }
 
     /// Sends reset permissions to the damaged members that the cluster does not depend on.
-    pub(super) fn permit_resets(&self, common: &mut Common) {
+    pub(super) fn permit_damaged_members_to_reset(&self, common: &mut Common) {
         let Configuration::Seats(entry, members) = common.configuration() else { return };
         let is_changing = entry.index > common.commit;
         if common.peers.damaged.is_empty() || is_changing || !self.is_established(common) {

@@ -80,7 +80,7 @@ impl Leader {
         if !common.is_full()
             || !is_pause_over
             || self.transfer.is_some()
-            || !common.log.has_entry_after_genesis()
+            || !common.log.has_non_genesis_entry()
         {
             return;
         }

@@ -29,12 +29,12 @@ impl Leader {
             return;
         }
         let is_ready = self.is_established(common);
-        mutate!(is_ready, FillsSeatBeforeOwnCommit => is_ready || common.log.has_entry_after_genesis());
+        mutate!(is_ready, FillsSeatBeforeOwnCommit => is_ready || common.log.has_non_genesis_entry());
         mutate!(is_ready, ReturnsTooLate => is_ready || self.can_undo_change(common));
         if !is_ready {
             return;
         }
-        if !common.log.has_entry_after_genesis() {
+        if !common.log.has_non_genesis_entry() {
             self.append(common, Payload::Noop);
             self.raise_level(common);
             return;

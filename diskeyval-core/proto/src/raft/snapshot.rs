@@ -102,7 +102,10 @@ impl Raft {
         };
         self.followers().filter(is_in_transfer).map(|(id, progress)| {
             let received = progress.received.map_or(0, |(_, bytes)| bytes);
-            (id, ReceiverProgress { matched: progress.matched, received, reports: progress.reports })
+            (
+                id,
+                ReceiverProgress { matched: progress.matched, received, reports: progress.receiving_reports },
+            )
         })
     }
 

@@ -152,7 +152,7 @@ impl Leader {
             transfer.requesters.push(requester);
             return Ok(());
         }
-        if !common.log.has_entry_after_genesis() {
+        if !common.log.has_non_genesis_entry() {
             return Err(TransferError::NotLeader);
         }
         let to = match to {
@@ -254,7 +254,7 @@ impl Leader {
         if !is_stable
             || self.transfer.is_some()
             || !self.is_established(common)
-            || !common.log.has_entry_after_genesis()
+            || !common.log.has_non_genesis_entry()
         {
             return;
         }

@@ -102,7 +102,7 @@ impl Reads {
     }
 
     /// Returns the number of a new read-index request for all waiting reads, and whether a lease is enough.
-    pub(super) fn take_question(&mut self, now: Instant) -> Option<(u64, bool)> {
+    pub(super) fn take_read_index_request(&mut self, now: Instant) -> Option<(u64, bool)> {
         let gathers = self.gathers_until.is_some_and(|until| now < until);
         if self.waiting.is_empty() || gathers || self.asked.len() >= MAX_ASKED || self.again_at.is_some() {
             return None;
@@ -193,10 +193,13 @@ mod tests {
             deadline: later + Duration::from_secs(1),
         };
         reads.push(read(1));
-        assert_eq!((reads.take_question(Instant::ZERO), reads.again_at()), (Some((1, false)), None));
+        assert_eq!(
+            (reads.take_read_index_request(Instant::ZERO), reads.again_at()),
+            (Some((1, false)), None)
+        );
         reads.push(read(2));
-        assert_eq!((reads.take_question(Instant::ZERO), reads.again_at()), (None, Some(later)));
-        assert_eq!(reads.take_question(later), Some((2, false)));
+        assert_eq!((reads.take_read_index_request(Instant::ZERO), reads.again_at()), (None, Some(later)));
+        assert_eq!(reads.take_read_index_request(later), Some((2, false)));
         // An answer serves only the reads of its request.
         reads.answered(1, Some(Index(5)), later);
         assert!(reads.take_granted(Index(5)).into_iter().map(|(ticket, _)| ticket).eq([Asker::Client(1)]));
@@ -214,7 +217,7 @@ mod tests {
                 by_lease: false,
                 deadline: at(nth),
             });
-            let (question, _) = reads.take_question(at(0)).expect("a question");
+            let (question, _) = reads.take_read_index_request(at(0)).expect("a question");
             reads.answered(question, Some(Index(index)), at(9));
         }
         let granted: Vec<Asker> =

@@ -6,9 +6,10 @@ use bytes::Bytes;
 use crate::kv::{Corrupted, Encoder};
 use crate::types::{Instant, Settings, state_bytes};
 
+/// The bytes of snapshots that the current turn may still send.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Allowance {
-    /// The limit of one turn, which its last chunk may exceed. Each key counts `state_bytes::OVERHEAD` more bytes, as in the size of the state.
+    /// The limit of one turn, which its last chunk may exceed.
     bytes_per_turn: usize,
     /// What the current turn may still send.
     bytes_left: usize,
@@ -42,7 +43,8 @@ impl Allowance {
         self.bytes_left = self.bytes_left.saturating_sub(bytes);
     }
 
-    /// Encodes the next bytes of a state, and charges them and their keys to the allowance.
+    /// Encodes the next bytes of a state, and charges them to the allowance. Each key is charged `OVERHEAD` more bytes,
+    /// as in the size of the state.
     pub(crate) fn encode(&mut self, encoder: &mut Encoder, max_bytes: usize) -> Result<Bytes, Corrupted> {
         let pairs_before = encoder.pairs_encoded();
         let bytes = encoder.next(max_bytes)?;

@@ -59,7 +59,7 @@ impl Incarnation {
     }
 
     /// Returns `true` if a program that understands this level has drawn the incarnation.
-    pub(crate) fn was_drawn_with(self, level: Level) -> bool {
+    pub(crate) fn was_created_by_release_with(self, level: Level) -> bool {
         let [.., m0, m1, m2, m3, l0, l1] = self.0.to_be_bytes();
         u32::from_be_bytes([m0, m1, m2, m3]) == MARK && u16::from_be_bytes([l0, l1]) >= level.number()
     }

@@ -275,7 +275,7 @@ impl Autopilot {
     /// Sends `Service::Progress`: a follower to its leader while it stores a snapshot, and a leader to the
     /// members that end while a successor catches up. `disk_ops` is the total number of this node's disk
     /// operations.
-    pub(in crate::engine) fn report_progress(&mut self, node: &mut Parts<'_>, disk_ops: u64) {
+    pub(in crate::engine) fn report_catch_up_progress(&mut self, node: &mut Parts<'_>, disk_ops: u64) {
         let has_written = self.disk_ops != disk_ops;
         self.disk_ops = disk_ops;
         if has_written
@@ -304,7 +304,7 @@ impl Autopilot {
                 ProgressSample {
                     is_ready: node.raft.is_ready_to_vote(seat),
                     stored,
-                    reports: progress.reports,
+                    reports: progress.receiving_reports,
                 },
             ))
         };

@@ -5,7 +5,8 @@
 //!
 //! 1. Entries wait in a *backlog* while the disk is busy. Other messages wait there until the entries before them are applied, so an
 //!    answer never overtakes the entries that it reflects.
-//! 2. A member sends `LedBy` after all entries that it has applied. So the first `LedBy` that names a leader also means that the
+//! 2. `LedBy` is the message in which the member names its leader and term. It follows all entries that the member has applied.
+//!    So the first `LedBy` that names a leader also means that the
 //!    observer has *caught up*.
 //! 3. An *inquiry* is a subscription without a feed: it only fetches the status of a member. A node makes one if its files are damaged,
 //!    or its cluster is gone. From the status it decides whether to set its data aside and start again empty (`observer.rs`).
@@ -73,7 +74,7 @@ pub(super) struct Subscription {
     status: Option<ClientReply>,
     /// When the status is next requested.
     next_status_at: Instant,
-    /// The description of this replica that the member has. `None`: the release of the member accepts no
+    /// What this node last told the member about itself, such as its zone. `None`: the release of the member accepts no
     /// description.
     sent_description: Option<Description>,
 }
@@ -84,7 +85,7 @@ struct KnownLeader {
     id: Option<NodeId>,
     term: Term,
     /// The last time at which the observer was connected and had caught up.
-    current_at: Instant,
+    last_caught_up_at: Instant,
 }
 
 /// The parts of a node that its subscription uses.
@@ -120,8 +121,8 @@ impl Subscription {
 
     /// Returns the leader and its term as the member knows them. After a disconnect, the last known ones are still returned for `grace`.
     pub(super) fn leader(&self, now: Instant, grace: Duration) -> Option<(Option<&NodeId>, Term)> {
-        let KnownLeader { id, term, current_at } = self.leader.as_ref()?;
-        (self.caught_up.is_some() || now.since(*current_at) < grace).then_some((id.as_ref(), *term))
+        let KnownLeader { id, term, last_caught_up_at } = self.leader.as_ref()?;
+        (self.caught_up.is_some() || now.since(*last_caught_up_at) < grace).then_some((id.as_ref(), *term))
     }
 
     /// Returns `true` if the log has caught up with the member, and is durable up to there.
@@ -181,50 +182,25 @@ impl Subscription {
         message: ClientMessage,
         node: &mut Subscriber<'_>,
     ) -> Result<Option<Snapshot>, CloseReason> {
-        let is_up = self.uplink.is_up(conn);
-        match message {
-            ClientMessage::Welcome { cluster, members, version } if !is_up && cluster == self.cluster => {
-                // A member that accepts descriptions begins with an empty one.
-                self.sent_description = (version >= DESCRIBE_VERSION).then(Description::default);
-                self.backlog = Backlog::after(self.requested_after);
-                self.caught_up = None;
-                self.next_status_at = node.now;
-                self.uplink.connected(conn, members, node.requests);
-            }
-            message if !is_up => self.uplink.receive(conn, message, node.requests)?,
+        if !self.uplink.is_up(conn) {
+            self.on_handshake(conn, message, node)?;
+            return Ok(None);
+        }
+        if self.backlog.bytes() > node.backlog_limit {
             // This node does not read the feed as fast as it arrives.
-            _ if self.backlog.bytes() > node.backlog_limit => return Err(CloseReason::NotReading),
+            return Err(CloseReason::NotReading);
+        }
+        let is_of_feed = matches!(
+            message,
             ClientMessage::Entries { .. } | ClientMessage::State { .. } | ClientMessage::LedBy { .. }
-                if self.is_inquiry => {}
-            ClientMessage::Entries { first, entries } => {
-                let entries = read_batch(&entries).map_err(|_| CloseReason::Malformed)?;
-                for entry in &entries {
-                    if matches!(&entry.payload, Payload::Genesis(genesis) if genesis.cluster != self.cluster)
-                    {
-                        return Err(CloseReason::Malformed);
-                    }
-                    node.raft.raise_term(entry.term)?;
-                }
-                self.backlog.push_entries(first, entries)?;
-                // While the observer catches up, entries count as service. Afterwards they do not, since a lagging member sends some, too.
-                if self.caught_up.is_none() {
-                    self.uplink.was_served();
-                }
-                self.store(node)?;
-            }
-            ClientMessage::State { bytes, done } => {
-                self.uplink.was_served();
-                let Some(snapshot) = self.backlog.push_snapshot_chunk(&bytes, done)? else { return Ok(None) };
-                if snapshot.genesis.cluster != self.cluster {
-                    return Err(CloseReason::Malformed);
-                }
-                node.raft.raise_term(snapshot.last.term)?;
-                return Ok(Some(snapshot));
-            }
-            // The member has sent all that it has (rule 2), but no entry that confirms the tail of this node's log.
-            ClientMessage::LedBy { id: Some(_), .. }
-                if !node.is_installing && self.backlog.has_unconfirmed_tail(node.raft) =>
-            {
+        );
+        if self.is_inquiry && is_of_feed {
+            return Ok(None);
+        }
+        match message {
+            ClientMessage::Entries { first, entries } => self.on_entries(first, &entries, node)?,
+            ClientMessage::State { bytes, done } => return self.on_snapshot_chunk(&bytes, done, node),
+            ClientMessage::LedBy { id: Some(_), .. } if self.has_unconfirmed_tail(node) => {
                 return Err(self.distrust_log_tail());
             }
             message => {
@@ -235,6 +211,72 @@ impl Subscription {
             }
         }
         Ok(None)
+    }
+
+    /// Handles a message on a connection that is not established yet.
+    fn on_handshake(
+        &mut self,
+        conn: ConnId,
+        message: ClientMessage,
+        node: &mut Subscriber<'_>,
+    ) -> Result<(), CloseReason> {
+        match message {
+            ClientMessage::Welcome { cluster, members, version } if cluster == self.cluster => {
+                // A member that accepts descriptions begins with an empty one.
+                self.sent_description = (version >= DESCRIBE_VERSION).then(Description::default);
+                self.backlog = Backlog::after(self.requested_after);
+                self.caught_up = None;
+                self.next_status_at = node.now;
+                self.uplink.connected(conn, members, node.requests);
+                Ok(())
+            }
+            message => self.uplink.receive(conn, message, node.requests),
+        }
+    }
+
+    /// Queues the encoded entries that begin at the index `first`, and stores as many as the log can take.
+    fn on_entries(
+        &mut self,
+        first: Index,
+        encoded: &[u8],
+        node: &mut Subscriber<'_>,
+    ) -> Result<(), CloseReason> {
+        let entries = read_batch(encoded).map_err(|_| CloseReason::Malformed)?;
+        for entry in &entries {
+            if matches!(&entry.payload, Payload::Genesis(genesis) if genesis.cluster != self.cluster) {
+                return Err(CloseReason::Malformed);
+            }
+            node.raft.raise_term(entry.term)?;
+        }
+        self.backlog.push_entries(first, entries)?;
+        // While the observer catches up, entries show that the member is useful, so the observer stays with it. Later they do not: a
+        // member that lags behind its leader sends entries, too.
+        if self.caught_up.is_none() {
+            self.uplink.mark_node_useful();
+        }
+        self.store(node)
+    }
+
+    /// Adds a chunk to the snapshot that is arriving. Returns the snapshot after its last chunk.
+    fn on_snapshot_chunk(
+        &mut self,
+        chunk: &[u8],
+        is_last: bool,
+        node: &mut Subscriber<'_>,
+    ) -> Result<Option<Snapshot>, CloseReason> {
+        self.uplink.mark_node_useful();
+        let Some(snapshot) = self.backlog.push_snapshot_chunk(chunk, is_last)? else { return Ok(None) };
+        if snapshot.genesis.cluster != self.cluster {
+            return Err(CloseReason::Malformed);
+        }
+        node.raft.raise_term(snapshot.last.term)?;
+        Ok(Some(snapshot))
+    }
+
+    /// Returns `true` if the feed began above the commit index, and nothing that has arrived raises the commit index that far. A
+    /// snapshot that is being installed still may.
+    fn has_unconfirmed_tail(&self, node: &Subscriber<'_>) -> bool {
+        !node.is_installing && self.backlog.has_unconfirmed_tail(node.raft)
     }
 
     /// Moves entries from the backlog into the log, unless a snapshot is being installed.
@@ -260,7 +302,7 @@ impl Subscription {
         if self.caught_up.is_some()
             && let Some(leader) = &mut self.leader
         {
-            leader.current_at = node.now;
+            leader.last_caught_up_at = node.now;
         }
         if let Some(conn) = self.uplink.conn() {
             while result.is_ok()
@@ -300,7 +342,7 @@ impl Subscription {
             ClientMessage::LedBy { id: None, .. } if self.caught_up.is_none() => {}
             ClientMessage::LedBy { id, term } => {
                 self.caught_up.get_or_insert_with(|| node.raft.log_receipt());
-                self.leader = Some(KnownLeader { id, term, current_at: node.now });
+                self.leader = Some(KnownLeader { id, term, last_caught_up_at: node.now });
             }
             ClientMessage::Answer { question: STATUS_QUESTION, answer: Ok(reply), .. } => {
                 self.status = Some(reply);
@@ -309,6 +351,7 @@ impl Subscription {
             ClientMessage::Answer { question: READ_BEFORE_STATUS_QUESTION, answer: Ok(_), .. } => {
                 self.ask(STATUS_QUESTION, ClientQuestion::Status)
             }
+            // Failed answers with one of the two reserved ids also come here. They match no read, and have no effect on any.
             ClientMessage::Answer { question, applied, answer } => {
                 self.uplink.record_answer(applied, &answer);
                 node.requests.question_answered(question, answer.is_ok().then_some(Index(applied)));
@@ -319,6 +362,7 @@ impl Subscription {
     }
 
     fn ask(&mut self, question: u64, what: ClientQuestion) {
+        // `seen` lets a client demand a recent state for a local read. An observer asks for no local reads.
         self.uplink.send(ClientMessage::Ask { question, within: ANSWER_TIMEOUT_MS, seen: 0, what });
     }
 
@@ -327,8 +371,11 @@ impl Subscription {
         self.ask(question, ClientQuestion::Keys { keys: Vec::new(), read: read.into() });
     }
 
-    /// Returns what the observer waits for, which sets the timeouts of its connection. Even when idle it expects some message
-    /// (`ForNews`), so that a silent member is noticed. Returns `None` while the observer is disconnected and waits for its disk: then it needs no member.
+    /// Returns what the observer waits for, which sets the timeouts of its connection:
+    ///
+    /// - While its disk is behind, it cannot be served. It expects some message (`ForNews`) if it is connected, and otherwise nothing.
+    /// - With pending requests, it expects answers (`ToBeServed`).
+    /// - Otherwise it still expects some message, so that a silent member is noticed.
     fn waiting(&self, requests: &PendingRequests, is_installing: bool) -> Option<Waiting> {
         if self.waits_for_disk(is_installing) {
             self.uplink.is_connected().then_some(Waiting::ForNews)
@@ -365,7 +412,7 @@ impl Subscription {
     pub(super) fn send_requests(&mut self, node: &mut Subscriber<'_>) {
         self.uplink.send_writes(node.requests);
         node.requests.refuse_late_writes();
-        let Some((question, by_lease)) = node.requests.take_question() else { return };
+        let Some((question, by_lease)) = node.requests.take_read_index_request() else { return };
         if is(Mutant::ObserverReadsLocally) {
             node.requests.question_answered(question, Some(node.applied));
             return;

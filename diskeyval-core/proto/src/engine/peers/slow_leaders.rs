@@ -10,10 +10,11 @@
 //! - `CallsFail`: reads or writes of the voter's application fail, too.
 //!
 //! 1. A leader is replaced when a majority of all voters complain with at least `Due`, unless it has an excuse.
-//!    No excuse counts against a complaint with `CallsFail`.
+//!    A single complaint with `CallsFail` cancels both excuses.
 //! 2. The first excuse is a higher priority than that of every complaining voter.
 //! 3. The second excuse is a snapshot transfer that advances. That fills the uplink of any leader, and would start
-//!    again under the next one. The leader sends a notice of its progress to all members.
+//!    again under the next one. The leader sends a notice of its progress to all members. A transfer that is slower
+//!    than the writes is no excuse once a round trip has taken a whole election timeout.
 //! 4. That notice queues behind the snapshot itself, so the receiver may not get it. A member that receives a
 //!    snapshot, or does not vote, therefore assumes the second excuse.
 //! 5. Replacing takes two steps. The leader *yields*: it tries a leadership transfer, and then steps down. The
@@ -49,9 +50,9 @@ const COMPLAINT_TIMEOUTS: u32 = 4;
 /// timeout. Round trips under load vary widely, so one quick round trip must not end it.
 const SEVERE_COMPLAINT_TIMEOUTS: u32 = 20;
 
-/// Election timeouts for which a notice of a snapshot transfer excuses the leader (rule 3). Two intervals between
-/// notices are added.
-const SNAPSHOT_REPORT_TIMEOUTS: u32 = 20;
+/// Election timeouts for which a notice of a snapshot transfer excuses the leader (rule 3). The excuse lasts
+/// that long, plus twice the interval between notices ([`LAG_INTERVAL`]).
+const SNAPSHOT_NOTICE_TIMEOUTS: u32 = 20;
 
 /// Election timeouts that a follower gives its leader to yield, before it closes the link.
 const YIELD_TIMEOUTS: u32 = 3;
@@ -78,7 +79,7 @@ pub(in crate::engine) struct SlowLeaders {
     severe_complaint_until: Instant,
     /// How far this node has come with replacing `leader`.
     replacement: Replacement,
-    /// The last leader of which a majority has complained, with the latest complaint, for the status.
+    /// The last leader of which a majority has complained without an excuse, with the latest complaint, for the status.
     last_slow_leader: Option<(NodeId, ReceivedComplaint)>,
 }
 
@@ -115,7 +116,7 @@ impl SlowLeaders {
         let Some(leader) = node.raft.leader().cloned() else { return };
         let previous_leader = self.leader.replace((term, leader.clone())).map(|(_, id)| id);
         let has_changed = previous_leader.as_ref() != Some(&leader);
-        let had_to_yield = self.replacement != Replacement::NotBegun;
+        let was_being_replaced = self.replacement != Replacement::NotBegun;
 
         self.replacement = Replacement::NotBegun;
         self.complaints.clear();
@@ -123,7 +124,7 @@ impl SlowLeaders {
             self.round_trips.forget_leader();
             self.round_trips.forget_snapshot_transfer();
             self.severe_complaint_until = Instant::ZERO;
-            if had_to_yield && let Some(previous_leader) = previous_leader {
+            if was_being_replaced && let Some(previous_leader) = previous_leader {
                 // Otherwise its priority could bring the slow leader back at once.
                 node.raft.ignore_priority_until(&previous_leader, node.now + QUIET_PERIOD);
                 self.round_trips.back_off(node.now);
@@ -153,7 +154,7 @@ impl SlowLeaders {
 
     /// Leader only: checks whether a snapshot transfer that excuses its slowness has advanced since the last
     /// call. If so, records that and returns `true`, and the caller notifies the members (rule 3). `observer_chunks` is the total number of snapshot chunks sent to observers.
-    pub(in crate::engine) fn sample_snapshot_transfers(
+    pub(in crate::engine) fn renew_snapshot_excuse(
         &mut self,
         node: &mut Parts<'_>,
         observer_chunks: u64,
@@ -163,7 +164,7 @@ impl SlowLeaders {
         let is_excused = match progress {
             // There is no transfer, or its receiver is stuck and takes no bytes.
             TransferProgress::None => false,
-            // Then the writes fill the uplink, too, and the transfer may never end.
+            // Such a transfer may never end, so it is an excuse only while no complaint is severe.
             TransferProgress::SlowerThanWrites => !has_severe_complaint,
             TransferProgress::FasterThanWrites => true,
         };
@@ -185,7 +186,7 @@ impl SlowLeaders {
         if is(Mutant::CopyDeposesLeader) {
             return;
         }
-        let valid_for = node.settings.election_timeout * SNAPSHOT_REPORT_TIMEOUTS + LAG_INTERVAL * 2;
+        let valid_for = node.settings.election_timeout * SNAPSHOT_NOTICE_TIMEOUTS + LAG_INTERVAL * 2;
         self.round_trips.record_snapshot_transfer(node.now, valid_for);
     }
 
@@ -206,7 +207,7 @@ impl SlowLeaders {
             return;
         };
 
-        // The voters that complain have to be able to take over.
+        // Measure only if this node could lead, and the others form a majority without the leader.
         let configuration = node.raft.configuration();
         let could_lead =
             configuration.counts(own_id, node.own.incarnation) && !node.raft.is_disk_full(own_id);

@@ -3,8 +3,9 @@
 //! 1. Each member has a quota of its own, and reports it to the others (`quota/reports.rs`). The smallest one is the quota of the cluster.
 //! 2. The leader refuses writes that would exceed the quota of the cluster (`quota/admission.rs`).
 //! 3. A node that is short of memory *lowers* its quota for a while (`memory.rs`).
-//! 4. A node without a configured quota chooses one at its start, so that data from a release without quotas still fits. It takes the
-//!    default if its data fits into that, or else the first of two higher quotas that fits, or else the highest.
+//! 4. A node without a configured quota derives three sizes from its memory (`Limits::default_quotas`). The smallest, a quarter of the
+//!    memory, is the default. The other two are for data that a release without quotas has stored: at its start, the node takes the
+//!    smallest size that holds its data, or else the largest.
 
 mod admission;
 mod reports;
@@ -19,8 +20,8 @@ pub(in crate::engine) use admission::OverQuota;
 use admission::with_reserve;
 use reports::Reported;
 
-/// A lowered quota keeps this many eighths of the quota: half of it for the data, and an eighth for writes in progress. So one
-/// starved member cannot take all room away from the cluster.
+/// A quota is never lowered below five eighths: four for the data, and one for writes in progress. So one starved member cannot take
+/// all room away from the cluster.
 const MIN_LOWERED_EIGHTHS: usize = 5;
 
 /// The quotas that a node knows: its own, those of its peers, and that of the cluster.
@@ -66,7 +67,7 @@ impl Quota {
         }
     }
 
-    /// Returns the quota of this node.
+    /// Returns this node's quota in force, which is lowered if memory is short. `None` if it is unlimited, or not chosen yet.
     pub(in crate::engine) fn own(&self) -> Option<usize> {
         if let OwnQuota::Fixed(quota) = self.own { self.lowered.or(Some(quota)) } else { None }
     }
@@ -153,21 +154,23 @@ impl Quota {
             .min()
             .map(|(quota, node)| (quota, node.clone()));
         // While a report may expire, `computed_for` stays `None`, so that each refresh looks again.
-        let awaits_report = self.peers.values().any(|reported| reported.expires_at.is_some());
-        self.computed_for = (!awaits_report).then(|| members.entry());
+        let has_expiring_report = self.peers.values().any(|reported| reported.expires_at.is_some());
+        self.computed_for = (!has_expiring_report).then(|| members.entry());
     }
 }
 
 /// Returns `true` if a node that starts with this state can keep to a quota. Locks do not count, since they have room of their own.
 fn holds_stored_data(quota: usize, kv: &Machine, incarnation: Incarnation) -> bool {
-    // The incarnation shows which release has created the directory. Quotas came with `Level::Three`.
-    let was_created_with_quotas = incarnation.was_drawn_with(Level::Three);
-    let is_within_reserve = kv.bytes().saturating_sub(kv.lock_bytes()) <= with_reserve(quota);
-    if was_created_with_quotas {
-        // A full store may have used its reserve. Otherwise each restart would raise its quota.
-        is_within_reserve
-    } else {
-        // These keys and values have grown without any limit, so they have to fit without the reserve.
-        is_within_reserve && kv.pair_bytes().saturating_sub(kv.lock_bytes()) <= quota
+    let bytes = kv.bytes().saturating_sub(kv.lock_bytes());
+    // A full store may have used the reserve above its quota (`admission.rs`). That must not raise the quota at each restart.
+    if bytes > with_reserve(quota) {
+        return false;
     }
+    // The id of the directory shows which release has created it, and quotas came with `Level::Three`.
+    if incarnation.was_created_by_release_with(Level::Three) {
+        return true;
+    }
+    // An older directory has grown without a quota. Only its times to live may use the reserve, not its keys and values.
+    let bytes_of_keys_and_values = kv.pair_bytes().saturating_sub(kv.lock_bytes());
+    bytes_of_keys_and_values <= quota
 }

@@ -103,7 +103,7 @@ impl Engine {
     /// Returns the records that the last opening has found, all of them durable; `None` while they are
     /// being read.
     pub fn found(&self) -> Option<&[Record]> {
-        self.disk.found.as_deref()
+        self.disk.records_at_open.as_deref()
     }
 
     /// Returns the replication state of the followers, if this node leads.

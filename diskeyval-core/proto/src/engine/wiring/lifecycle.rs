@@ -15,7 +15,9 @@
 //! - `Damaged` waits for a reset (`reset.rs`) or a recovery (`recovery.rs`), and then opens the directory again. A reset can also
 //!   lead from `Serving` back to `Opening`.
 //!
-//! With *discovery*, nodes find each other through DNS and manage the membership themselves. Such a node is called a *replica*.
+//! With *discovery*, nodes find each other through DNS and manage the membership themselves. Such a node is called a *replica*, and its
+//! *autopilot* does that. An *observer* is a replica that follows the log without being a member. *Founding* is another word for the
+//! bootstrap of a new cluster.
 //!
 //! A fault that endangers the guarantees of the node leads from any phase to `Halted`. [`Phase::leads_to`] lists all transitions.
 
@@ -133,10 +135,11 @@ impl Engine {
         self.raft.begin(self.now);
         self.bootstrap.begin(self.now);
         #[cfg(any(test, feature = "inspect"))]
-        self.disk.found.get_or_insert_with(|| self.raft.durable_records());
+        self.disk.records_at_open.get_or_insert_with(|| self.raft.durable_records());
     }
 
-    /// Passes the stored log to Raft, once everything that was read is durable for this process run.
+    /// Passes the stored log to Raft, once everything that was read is known to be durable. It may have come from the cache of a
+    /// crashed process, so the store writes its end again.
     fn continue_opening(&mut self) {
         let Phase::Opening(opener) = &mut self.phase else { return };
         let log_base = opener.base();
@@ -156,7 +159,7 @@ impl Engine {
     fn finish_opening(&mut self, incarnation: Incarnation, is_reset: bool) {
         #[cfg(any(test, feature = "inspect"))]
         {
-            self.disk.found = Some(self.raft.durable_records());
+            self.disk.records_at_open = Some(self.raft.durable_records());
         }
         let previous = self.enter_phase(Phase::Serving);
         if let Phase::Opening(opener) = previous
@@ -248,7 +251,8 @@ impl Engine {
         self.effects.extend(ops.into_iter().map(|(op, what)| Effect::Disk { op, what }));
     }
 
-    /// Passes the result of a disk operation to the store, or to the opener while the node starts.
+    /// Passes the result of a disk operation to the store, or to the opener while the node starts. In the phase `Damaged`, results go
+    /// to `disk_done_while_damaged` instead.
     pub(in crate::engine) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
         self.disk.times.done(op, self.now);
         let Phase::Opening(opener) = &mut self.phase else {
@@ -329,16 +333,17 @@ impl Engine {
         if self.phase.takes_part() {
             let may_observe = !self.is_handing_over() && !self.recovery.is_under_way();
             let parts = parts!(self);
-            self.autopilot.check_founding(parts, &self.observer);
-            // Operations are numbered in sequence, so the next id counts the work of the disk.
-            self.autopilot.report_progress(parts, self.disk.next_op);
+            self.autopilot.found_cluster_if_allowed(parts, &self.observer);
+            let disk_ops_so_far = self.disk.next_op;
+            self.autopilot.report_catch_up_progress(parts, disk_ops_so_far);
+            // A replica becomes an observer if the cluster has no room for another member.
             self.observer.check_observing(parts, may_observe);
-            self.autopilot.steer(parts, &self.observer);
+            self.autopilot.manage_members_and_probes(parts, &self.observer);
         }
         self.autopilot.schedule_check(self.now + self.settings.heartbeat / 2, &self.phase);
     }
 
-    /// Begins to end the leases on the program's keys, and to transfer leadership. The whole stop may take one election timeout.
+    /// Begins to end the leases on the program's keys, and to transfer leadership. The whole stop takes at most one election timeout.
     /// `stop_requests` are answered at its end.
     fn begin_stop(&mut self, stop_requests: Vec<Asker>) {
         let timeout = self.settings.election_timeout;

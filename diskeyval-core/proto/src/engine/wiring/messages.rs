@@ -312,7 +312,7 @@ impl Engine {
         }
         self.send_writes(&route);
         self.requests.refuse_late_writes();
-        if let Some((question, by_lease)) = self.requests.take_question() {
+        if let Some((question, by_lease)) = self.requests.take_read_index_request() {
             self.request_read_index(&route, question, by_lease);
         }
     }
@@ -472,7 +472,7 @@ impl Engine {
     /// ends, so such a member gets it only by the stricter rule of `fleet/handover/progress.rs`.
     #[cold]
     fn report_snapshot_transfers(&mut self) {
-        if self.slow_leaders.sample_snapshot_transfers(parts!(self), self.feeds.chunks) {
+        if self.slow_leaders.renew_snapshot_excuse(parts!(self), self.feeds.chunks) {
             let peers = self.transport.peers().map(|peer| peer.id.clone());
             let staying: Vec<NodeId> =
                 peers.filter(|id| self.autopilot.notice_of(self.facts(), id).is_none()).collect();

@@ -100,7 +100,7 @@ impl Engine {
         self.slow_leaders = Default::default();
         #[cfg(any(test, feature = "inspect"))]
         {
-            self.disk.found = None;
+            self.disk.records_at_open = None;
         }
         self.transport.restart(self.own.boot, CloseReason::Starting);
         if settings.storage == StorageKind::Memory {

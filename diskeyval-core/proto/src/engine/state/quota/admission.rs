@@ -4,8 +4,8 @@
 //! ignores quotas, so members with different quotas reach the same state.
 //!
 //! A full store has to be able to clean itself up, and to hand out *locks*, which are keys with a reserved prefix. So there is a
-//! *reserve* of an eighth above the quota. Locks also get room if other keys have used that reserve up, until they take an eighth of the
-//! quota themselves. In all, the state can reach one and a quarter times the quota.
+//! *reserve* of an eighth above the quota. Even when the reserve is used up, locks are accepted while all locks total at most an eighth of
+//! the quota. So the state can reach one and a quarter times the quota.
 //!
 //! | A write that | is accepted if |
 //! |---|---|
@@ -13,7 +13,7 @@
 //! | adds keys, or makes values longer | the state stays within the quota |
 //! | adds only times to live | the state stays within quota and reserve |
 //! | adds only locks | the state stays within quota and reserve, or all locks together stay within an eighth of the quota |
-//! | frees as much as it adds | the state without its locks is within quota and reserve |
+//! | is any other batch that frees as much as it adds | the state without its locks is within quota and reserve |
 
 use super::Quota;
 use crate::kv::{Growth, Machine};
@@ -61,14 +61,14 @@ fn fits_near_quota(quota: usize, content: &Content, pending: usize, kv: &Machine
         return true;
     }
     let adds_only_locks = locks == growth;
-    let may_use_reserve = if adds_only_locks {
+    let fits_by_exception = if adds_only_locks {
         expected + growth <= with_reserve(quota) || kv.lock_bytes() + pending + growth <= quota / 8
     } else {
         // A balanced batch frees as much as it adds, so its growth does not count. Locks have their own eighth.
         expected.saturating_sub(kv.lock_bytes()) <= with_reserve(quota) && kv.is_balanced(content)
     };
-    mutate!(may_use_reserve, NoReserve => false);
-    may_use_reserve
+    mutate!(fits_by_exception, NoReserve => false);
+    fits_by_exception
 }
 
 /// A write would take the state above the quota of a member.

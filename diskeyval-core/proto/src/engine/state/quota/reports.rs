@@ -27,6 +27,13 @@ pub(super) struct Reported {
     pub(super) expires_at: Option<Instant>,
 }
 
+impl Reported {
+    /// Returns `true` if the peer has sent this report on a link that is still open.
+    fn is_from_present_link(&self) -> bool {
+        self.unlowered_quota.is_some()
+    }
+}
+
 impl Quota {
     /// Returns the quota of a peer.
     pub(in crate::engine) fn of(&self, peer: &NodeId) -> Option<usize> {
@@ -96,21 +103,20 @@ impl Quota {
     /// Handles the report of a peer. `quota` is `None` while the peer has not chosen one; its earlier quota then stays.
     pub(in crate::engine) fn receive(&mut self, from: &NodeId, quota: Option<u64>, log_bytes: u64) {
         let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
-        let unlowered_quota =
-            quota.map(size).max(self.peers.get(from).and_then(|reported| reported.unlowered_quota));
-        if let Some(quota) = quota.map(size).or(self.of(from)) {
-            self.peers.insert(
-                from.clone(),
-                Reported { quota, unlowered_quota, log_bytes: size(log_bytes), expires_at: None },
-            );
-            self.computed_for = None;
-        }
+        let reported_quota = quota.map(size);
+        let previous = self.peers.get(from);
+        // The highest report on this link is the unlowered quota (rule 3). `None` is lower than any quota.
+        let unlowered_quota = reported_quota.max(previous.and_then(|previous| previous.unlowered_quota));
+        let Some(quota) = reported_quota.or(previous.map(|previous| previous.quota)) else { return };
+        let reported = Reported { quota, unlowered_quota, log_bytes: size(log_bytes), expires_at: None };
+        self.peers.insert(from.clone(), reported);
+        self.computed_for = None;
     }
 
     /// On an observer, a node outside the membership: adopts the quotas in the status of the member that feeds it.
     /// They replace all quotas that no present link has reported.
     pub(in crate::engine) fn adopt_from_status(&mut self, members: &[MemberStatus], own: &NodeId) {
-        self.peers.retain(|_, reported| reported.unlowered_quota.is_some());
+        self.peers.retain(|_, reported| reported.is_from_present_link());
         for member in members.iter().filter(|member| member.node_id != *own) {
             let Some(quota) = member.quota_bytes else { continue };
             // A status has no limit of the log, so the own limit stands in for it.
