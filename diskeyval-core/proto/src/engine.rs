@@ -447,7 +447,7 @@ impl Engine {
         // A tick brings up no link, so these are not messages.
         while self.transport.next_delivery().is_some() {}
         let may_observe = !self.recovery.is_under_way();
-        self.observer.check_observing(parts!(self), may_observe);
+        self.observer.start_observing_if_needed(parts!(self), may_observe);
         self.observer.follow_member(parts!(self));
         self.recovery.expire(self.now, &mut self.requests);
         self.take_disk_ops();
@@ -504,7 +504,7 @@ impl Engine {
         self.expire();
         if let Some(next) = self.reported.unreported_leader(self.leader_and_term()) {
             self.effects.push_back(Effect::Event(self.reported.report_leader(next)));
-            self.slow_leaders.on_leader_change(parts!(self));
+            self.slow_leaders.on_leader_known(parts!(self));
         }
         self.report_not_admitted();
 

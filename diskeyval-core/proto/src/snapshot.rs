@@ -73,7 +73,7 @@ impl Snapshots {
     }
 
     /// Continues from the snapshot that was read at the start.
-    pub(crate) fn recall(&mut self, raft: &Raft, kv: &Machine) {
+    pub(crate) fn resume_after_opening(&mut self, raft: &Raft, kv: &Machine) {
         self.compaction.recall(raft, kv);
     }
 
@@ -303,7 +303,7 @@ impl Snapshots {
         let level = machine.level();
         raft.install(Base { last, level, genesis, configuration, members }, checkpoint);
         if is_for_observer {
-            raft.drop_acknowledgement();
+            raft.drop_ack_if_no_leader();
         }
         // This node's outgoing snapshot transfers are of a state that no log continues.
         self.frozen.reset(kv.replace_by(machine));

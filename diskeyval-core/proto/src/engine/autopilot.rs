@@ -152,7 +152,7 @@ impl Autopilot {
     }
 
     /// Founds the cluster if this node may, and gives a founding up if there is a cluster already.
-    pub(super) fn found_cluster_if_allowed(&mut self, node: &mut Parts<'_>, observer: &Observer) {
+    pub(super) fn bootstrap_if_allowed(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         if node.raft.is_bootstrapped() {
             return;
         }

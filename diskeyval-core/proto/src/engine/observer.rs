@@ -102,7 +102,7 @@ impl Observer {
 
     /// Begins the feed if this replica needs one, and updates the addresses of the members that it may
     /// connect to.
-    pub(super) fn check_observing(&mut self, node: &mut Parts<'_>, may_begin: bool) {
+    pub(super) fn start_observing_if_needed(&mut self, node: &mut Parts<'_>, may_begin: bool) {
         node.requests.check_former_session(&node.state.kv);
         node.requests.narrow_window(node.facts().belonging() != Belonging::Member || self.active.is_some());
         if self.active.is_none()

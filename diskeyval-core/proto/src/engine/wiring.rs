@@ -2,12 +2,20 @@
 //!
 //! | Module | Handles |
 //! |---|---|
-//! | `asking`, `local_reads` | requests of the program and of clients; reads that need no turn of the engine |
+//! | `asking` | requests of the program and of clients |
 //! | `client_admission` | whether remote clients are served |
-//! | `deliveries`, `messages` | events of the transport; messages between nodes besides consensus |
-//! | `committed`, `snapshots` | applying committed entries; writing and installing snapshots |
-//! | `lifecycle`, `reset`, `recovery` | start and stop; starting again empty; going on as the only survivor |
-//! | `standing`, `memory_reports`, `inspect` | the status; the driver's reports of memory; access for the simulator |
+//! | `committed` | applying committed entries |
+//! | `deliveries` | events of the transport |
+//! | `inspect` | access for the simulator |
+//! | `lifecycle` | start, stop and halt |
+//! | `local_reads` | reads that need no turn of the engine |
+//! | `memory_reports` | the driver's reports of memory |
+//! | `messages` | messages between nodes besides consensus |
+//! | `periodic_checks` | bootstrap and automatic membership |
+//! | `recovery` | going on as the only survivor |
+//! | `reset` | starting again with an empty log |
+//! | `snapshots` | writing and installing snapshots |
+//! | `standing` | the status |
 
 mod asking;
 mod client_admission;
@@ -19,6 +27,7 @@ mod lifecycle;
 pub(super) mod local_reads;
 mod memory_reports;
 mod messages;
+mod periodic_checks;
 pub(super) mod recovery;
 mod reset;
 mod snapshots;

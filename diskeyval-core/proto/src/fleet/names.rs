@@ -90,7 +90,7 @@ impl Replicas {
     }
 
     /// Records the addresses that the directory has.
-    pub(crate) fn set_stored(&mut self, mut addresses: Vec<Address>, now: Instant) {
+    pub(crate) fn set_addresses_from_log(&mut self, mut addresses: Vec<Address>, now: Instant) {
         addresses.retain(|address| !self.targets.contains_key(address));
         addresses.small_sort();
         addresses.dedup();

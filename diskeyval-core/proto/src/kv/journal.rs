@@ -5,8 +5,9 @@
 //! through the log. Steps of messages have their whole value, and steps of other keys only its first bytes. If the reader falls behind,
 //! the steps of other keys are dropped first, so that bulk writes do not push messages out.
 //!
-//! The operations of a Redis transaction do not show which commands they came from. To pass the names of the events through the log, the
-//! Redis port begins such a batch with checks that have no condition, and so no effect, and whose keys hold the names. These are *notes*.
+//! Keyspace events are named after Redis commands, but the log has only the operations that those commands come to. So the Redis port
+//! begins the batch of a transaction with *notes*: checks without a condition, and so without an effect, whose keys hold the names of the
+//! events. A batch with notes has a step for every operation, also for those without an effect.
 //!
 //! Watches (`history.rs`) would not do: they merge the operations of a batch on one key, and treat all keys alike.
 
@@ -26,7 +27,7 @@ const VALUE_PREFIX_BYTES: usize = 16;
 #[derive(Clone, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub struct JournalScope {
     /// The prefix of the keys of messages.
-    pub messages: Bytes,
+    pub message_prefix: Bytes,
     /// Whether the steps of all other keys are wanted, too.
     pub other_keys: bool,
 }
@@ -38,8 +39,8 @@ pub struct Step {
     pub revision: u64,
     /// The key of the operation.
     pub key: Bytes,
-    /// The whole value of a message, or the first bytes of another value that was set. It is empty for all other operations,
-    /// including a patch of a value.
+    /// The whole value of a message, or the first bytes of another value, if the operation sets one. Otherwise it is empty, also
+    /// for a patch of a value.
     pub value: Bytes,
     /// What the operation has done.
     pub kind: StepKind,
@@ -59,7 +60,7 @@ pub enum StepKind {
         expires: bool,
     },
     /// The value was incremented.
-    Added,
+    Incremented,
     /// The key has got a time to live, or lost it.
     Expiry {
         /// Whether the key has a time to live afterwards.
@@ -77,9 +78,9 @@ pub struct JournalPage {
     /// The steps, in the order of the log.
     pub steps: Vec<Step>,
     /// The revision up to which messages may be missing; 0 if none are.
-    pub messages_lost: u64,
+    pub messages_lost_up_to: u64,
     /// The revision up to which steps of other keys may be missing; 0 if none are.
-    pub others_lost: u64,
+    pub others_lost_up_to: u64,
 }
 
 /// The steps that the reader has not taken yet.
@@ -117,10 +118,11 @@ impl Journal {
     /// steps between are marked as lost.
     pub(crate) fn skip_to(&mut self, index: Index) {
         if self.last_index != index {
+            // A reset moves the index back.
             let lost_up_to = index.max(self.last_index).0;
             self.last_index = index;
-            self.page.messages_lost = lost_up_to;
-            self.page.others_lost = lost_up_to;
+            self.page.messages_lost_up_to = lost_up_to;
+            self.page.others_lost_up_to = lost_up_to;
         }
     }
 
@@ -145,9 +147,10 @@ impl Journal {
         }
     }
 
-    /// Adds the steps of a batch, if the last entry has carried it out.
+    /// Adds the steps of a batch, unless it is a retry of an earlier entry.
     fn record_batch_result(&mut self, operations: &Operations, result: &WriteResult, updates: &[Update]) {
-        // The retry of a remote client gets the result of its first attempt, with that earlier revision, and changes nothing.
+        // `Decision::First` rules out only the retries of a node. A remote client may retry through another node, for which the write is
+        // new. That entry changes nothing, and has the result of the first attempt, with its earlier revision.
         let last_index = self.last_index;
         let is_first_attempt = |revision: u64| revision == last_index.0;
         match result {
@@ -177,7 +180,7 @@ impl Journal {
                 (Action::Set(_, expiry) | Action::Patch(_, expiry), OpResult::Set) => {
                     StepKind::Set { expires: expires(*expiry) }
                 }
-                (Action::Add { .. }, OpResult::Value(_)) => StepKind::Added,
+                (Action::Add { .. }, OpResult::Value(_)) => StepKind::Incremented,
                 (Action::Expire(expiry), OpResult::Expires { found: true }) => {
                     StepKind::Expiry { expires: expires(*expiry) }
                 }
@@ -187,8 +190,8 @@ impl Journal {
             };
             self.push(&op.key, if let Action::Set(value, _) = &op.action { value } else { &[] }, kind);
         }
-        // The revocation of a lease deletes keys that no operation names. Nodes put no other deletion into such a batch, so no
-        // deletion is recorded twice.
+        // The revocation of a lease deletes keys that no operation names. Such a batch deletes no other key, so no deletion is
+        // recorded twice.
         if has_revoked {
             for update in updates.iter().filter(|update| update.value.is_none()) {
                 self.record_update(update);
@@ -207,7 +210,7 @@ impl Journal {
     }
 
     fn push(&mut self, key: &[u8], value: &[u8], kind: StepKind) {
-        let is_message = key.starts_with(&self.scope.messages);
+        let is_message = key.starts_with(&self.scope.message_prefix);
         if !is_message && !self.scope.other_keys {
             return;
         }
@@ -215,7 +218,8 @@ impl Journal {
         let mut both =
             compact(&[key, if is_message { value } else { &value[..value.len().min(VALUE_PREFIX_BYTES)] }]);
         let value = both.split_off(key.len());
-        let step = Step { revision: self.last_index.0, key: both, value, kind };
+        let key = both;
+        let step = Step { revision: self.last_index.0, key, value, kind };
         self.bytes += step.size();
         self.page.steps.push(step);
     }
@@ -223,12 +227,12 @@ impl Journal {
     /// Drops the steps of other keys, and the messages as well if they take half of the room.
     #[cold]
     fn shrink(&mut self) {
-        self.page.steps.retain(|step| step.key.starts_with(&self.scope.messages));
-        self.page.others_lost = self.last_index.0;
+        self.page.steps.retain(|step| step.key.starts_with(&self.scope.message_prefix));
+        self.page.others_lost_up_to = self.last_index.0;
         self.bytes = self.page.steps.iter().map(Step::size).sum();
         if self.bytes > self.max_bytes / 2 {
             self.page.steps = Vec::new();
-            self.page.messages_lost = self.last_index.0;
+            self.page.messages_lost_up_to = self.last_index.0;
             self.bytes = 0;
         }
     }
@@ -252,7 +256,7 @@ mod tests {
 
     fn journal(max_bytes: usize) -> (Machine, Journal) {
         let machine = state([]).machine;
-        let scope = JournalScope { messages: "message/".into(), other_keys: true };
+        let scope = JournalScope { message_prefix: "message/".into(), other_keys: true };
         let journal = Journal::new(scope, machine.applied(), max_bytes);
         (machine, journal)
     }
@@ -274,7 +278,10 @@ mod tests {
         apply(&mut both, Op::set("k", "1").expires(Duration::from_secs(1)));
         apply(&mut both, [Op::add("k", 1), Op::delete("none"), Op::delete("k")]);
         apply(&mut both, [Op::set("k", "1"), Op::check("k", Expect::Absent)]);
-        assert_eq!(kinds(&mut both.1), [StepKind::Set { expires: true }, StepKind::Added, StepKind::Deleted]);
+        assert_eq!(
+            kinds(&mut both.1),
+            [StepKind::Set { expires: true }, StepKind::Incremented, StepKind::Deleted]
+        );
         apply(&mut both, [Op::read_back("note"), Op::delete("none")]);
         assert_eq!(kinds(&mut both.1), [StepKind::Note, StepKind::Nothing]);
     }
@@ -286,10 +293,10 @@ mod tests {
         apply(&mut both, alloc::vec![Op::set("k", "x".repeat(1000)); 200]);
         let page = both.1.take().expect("a page");
         assert_eq!(
-            (page.steps.len(), page.steps[0].value.len(), page.messages_lost, page.others_lost),
+            (page.steps.len(), page.steps[0].value.len(), page.messages_lost_up_to, page.others_lost_up_to),
             (1, 1000, 0, 4)
         );
         both.1.skip_to(Index(9));
-        assert_eq!(both.1.take().map(|page| page.messages_lost), Some(9));
+        assert_eq!(both.1.take().map(|page| page.messages_lost_up_to), Some(9));
     }
 }

@@ -1,17 +1,19 @@
 //! Commit messages: they send the commit index to a follower when no entries follow that would carry it.
 //!
 //! Appends and heartbeats carry the commit index, too. So a commit message is postponed by [`COMMIT_DELAY`], in case entries
-//! follow soon. It goes at once if the follower waits for it:
+//! follow soon. It goes at once if the follower *waits* for it, which is the case if:
 //!
-//! 1. A newly committed entry is a write of the follower or of its clients.
-//! 2. The follower has asked for a read.
-//! 3. A newly committed entry changes members or sessions, or begins a term.
+//! 1. It has not been told of the commit of a write that it has forwarded.
+//! 2. It has asked for a read.
+//! 3. It has not been told of the commit of an entry that changes members or sessions, or begins a term.
 //! 4. Programs of the follower watch for changes. A follower with an older protocol version cannot report that,
 //!    so it is assumed to watch.
 //!
-//! A follower for which entries are held (`pacing.rs`) needs no commit message, since those entries follow soon.
+//! A follower for which entries are held (`pacing.rs`) needs no commit message unless it waits, since those
+//! entries follow soon.
 //!
-//! A commit message is safe only for entries that the follower has acknowledged. But a slow follower may be waiting for an
+//! A commit message has no `prev`, so it is safe only for entries that the follower has acknowledged: beyond those, the
+//! follower might commit entries of another leader. But a slow follower may be waiting for an
 //! entry that the others have committed, and that it has not acknowledged yet. Such a follower gets an *empty append*, whose
 //! check of `prev` proves that the logs match. An append costs a reply, and the acknowledgement is usually about to
 //! arrive. So the empty append is sent only after the delay, even to a follower that waits.
@@ -65,10 +67,10 @@ impl Leader {
         };
         let mut is_postponed = false;
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
-            is_postponed |=
-                turn.send_empty_append(common, peer, &mut follower.progress) == Sending::Postponed;
-            is_postponed |=
-                turn.send_commit_message(common, peer, &mut follower.progress) == Sending::Postponed;
+            is_postponed |= turn.send_or_postpone_empty_append(common, peer, &mut follower.progress)
+                == Sending::Postponed;
+            is_postponed |= turn.send_or_postpone_commit_message(common, peer, &mut follower.progress)
+                == Sending::Postponed;
         }
         let due_at = self.commit_messages.due_at.unwrap_or(common.now + COMMIT_DELAY);
         mutate!(is_postponed, PostponedCommitForgotten => false);
@@ -96,13 +98,18 @@ enum Sending {
 impl CommitTurn<'_> {
     /// Tells a waiting follower of committed entries that it has not acknowledged.
     #[inline(always)]
-    fn send_empty_append(&self, common: &mut Common, peer: &NodeId, progress: &mut Progress) -> Sending {
-        if !progress.is_behind(common.commit)
+    fn send_or_postpone_empty_append(
+        &self,
+        common: &mut Common,
+        peer: &NodeId,
+        progress: &mut Progress,
+    ) -> Sending {
+        if !progress.needs_empty_append_for(common.commit)
             || !is_waiting_for_commit(common, peer, progress, self.awaited_by_all)
         {
             return Sending::Done;
         }
-        // A read (rule 2) is visible for one turn only, so remember that the follower waits.
+        // Rule 2 looks at `answers.reads`, which is emptied in each turn. So record the wait in `awaited`, for later turns.
         progress.awaited = progress.awaited.max(common.commit);
         let prev = progress.prev_for_empty_append(common, peer);
         mutate!(prev, SlowFollowerWaits => None);
@@ -117,9 +124,14 @@ impl CommitTurn<'_> {
 
     /// Tells a follower of committed entries that it has acknowledged.
     #[inline(always)]
-    fn send_commit_message(&self, common: &mut Common, peer: &NodeId, progress: &mut Progress) -> Sending {
+    fn send_or_postpone_commit_message(
+        &self,
+        common: &mut Common,
+        peer: &NodeId,
+        progress: &mut Progress,
+    ) -> Sending {
         let commit = common.commit.min(progress.matched);
-        mutate!(commit, CommitNoticeUnclamped => if progress.is_behind(common.commit) { common.commit } else { commit });
+        mutate!(commit, CommitNoticeUnclamped => if progress.needs_empty_append_for(common.commit) { common.commit } else { commit });
         if commit <= progress.sent_commit {
             return Sending::Done;
         }
@@ -141,7 +153,7 @@ impl CommitTurn<'_> {
 impl Progress {
     /// Returns `true` if this follower has neither acknowledged an entry, nor been told that the entry is committed.
     #[inline(always)]
-    fn is_behind(&self, index: Index) -> bool {
+    fn needs_empty_append_for(&self, index: Index) -> bool {
         index > self.matched.max(self.sent_commit)
     }
 
@@ -149,9 +161,10 @@ impl Progress {
     fn prev_for_empty_append(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
         let Replication::Stream { next, .. } = self.replication else { return None };
         let index = common.commit.min(Index(next.0 - 1));
+        // `send_or_postpone_empty_append` records each reason to wait in `awaited`.
         let is_waiting = self.awaited > self.sent_commit;
         // A follower with a full disk has rejected the entry.
-        if !is_waiting || !self.is_behind(index) || common.peers.full.contains(peer) {
+        if !is_waiting || !self.needs_empty_append_for(index) || common.peers.full.contains(peer) {
             return None;
         }
         let term = common.log.term(index)?;
@@ -194,7 +207,7 @@ impl Raft {
     /// Returns the followers that could take more entries, each with the last entry that was sent to it, for the checks
     /// of the simulator.
     #[cfg(any(test, feature = "inspect"))]
-    pub(crate) fn sent(&self) -> impl Iterator<Item = (&NodeId, Index)> {
+    pub(crate) fn followers_with_open_window(&self) -> impl Iterator<Item = (&NodeId, Index)> {
         self.sent_commits().filter_map(|(peer, ..)| match self.progress(peer)?.replication {
             Replication::Stream { next, bytes, .. } if bytes < self.common.settings.append_window => {
                 Some((peer, Index(next.0 - 1)))
@@ -204,7 +217,7 @@ impl Raft {
     }
 
     /// Records that a peer waits until the last entry of the log is committed.
-    pub(crate) fn set_awaited_by(&mut self, peer: &NodeId) {
+    pub(crate) fn mark_last_entry_awaited_by(&mut self, peer: &NodeId) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(peer)
         {

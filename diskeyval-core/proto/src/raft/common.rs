@@ -91,7 +91,7 @@ pub(super) struct LogStorage {
     /// The receipt for the last change of the log.
     log_receipt: Receipt,
     /// The last entry that was read from the disk at the start, or the end of an installed snapshot.
-    /// Truncation lowers it. Until the state machine has applied this index, it may be behind its state before the restart.
+    /// Truncation lowers it. Until this index is applied, the state may be older than before the restart.
     pub(super) last_restored: Index,
     store: Store,
     /// The claims whose writes are not durable yet.
@@ -336,6 +336,7 @@ impl Common {
     /// Appends an entry to the log, writes it to the store, and returns its index.
     #[inline(always)]
     pub(super) fn push(&mut self, entry: Entry) -> Index {
+        // An older release must not open a directory with entries that it cannot read.
         self.disk.store.require_format_for(entry.payload.level());
         let index = self.log.last().index.next();
         let record = || Record::Entry { index, bytes: entry.bytes.clone() };
@@ -437,7 +438,7 @@ impl Common {
         self.log.has_non_genesis_entry() || self.commit > Index(0)
     }
 
-    /// Sends a leader message that carries no entries. It need not wait for the disk.
+    /// Sends a leader message that carries no entries. Like all leader messages, it need not wait for the disk.
     pub(super) fn send_leader_message(&mut self, to: &NodeId, message: LeaderMessage) {
         let entry_count = 0;
         self.send(to.clone(), Outgoing::LeaderMessage(message, entry_count));
@@ -644,9 +645,9 @@ impl Raft {
         self.common.disk.log_receipt.clone()
     }
 
-    /// Drops the acknowledgement of a snapshot that came from an observer's feed. No leader has asked for it, and a
+    /// Drops the acknowledgement of a snapshot that came from an observer's feed, unless a leader is known. No leader has asked for it, and a
     /// leader that got it later would send all entries after that snapshot again.
-    pub(crate) fn drop_acknowledgement(&mut self) {
+    pub(crate) fn drop_ack_if_no_leader(&mut self) {
         if self.common.leader.is_none() {
             self.common.outbox.pending_ack = None;
         }

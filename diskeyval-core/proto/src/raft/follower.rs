@@ -149,7 +149,7 @@ fn append_entries(common: &mut Common, from: &NodeId, append: &Append, mut entri
         // The leader cannot have entries of a higher term at or before that index, so the hint leaves them
         // out.
         let below = EntryId { index: Index(append.prev.index.0.saturating_sub(1)), term: append.prev.term };
-        let hint = common.log.last_not_above(below);
+        let hint = common.log.last_possible_match(below);
         let conflict = DurableMessage::Conflict { term: common.term, probed: append.prev.index, hint };
         common.send_durable_message(from, conflict);
         return;

@@ -141,7 +141,7 @@ impl Leader {
         leader
     }
 
-    /// Appends the first entry of this term: a no-op, or the genesis if the cluster is not bootstrapped yet.
+    /// Appends the first entry of this term: a no-op, or the genesis while the log has no other kind of entry.
     fn append_first_entry(&mut self, common: &mut Common) {
         if common.log.has_non_genesis_entry() && is(Mutant::NoOpeningEntry) {
             return;
@@ -170,7 +170,8 @@ impl Leader {
     }
 
     /// Starts replication to a peer. It probably holds everything before the first entry of this term, so
-    /// replication starts with that entry, or at the end of the log if the peer may have been an observer.
+    /// replication starts with that entry, or at the end of the log if the cluster may have observers (non-members
+    /// that follow the log).
     ///
     /// Does nothing for a node that is no member, has lost entries, or runs a release that cannot read this log.
     pub(super) fn link_up(&mut self, common: &Common, peer: &NodeId, incarnation: Incarnation) {
@@ -271,6 +272,7 @@ impl Leader {
             .or(self.transfer.as_ref().map(|transfer| transfer.give_up_at), Timer::Transfer)
             .or(self.change_deadline(common), Timer::Request)
             .or(self.commit_messages.due_at, Timer::Commit)
+            // Paced appends carry the commit index, too, and share its timer.
             .or(self.pacing.due_at, Timer::Commit)
     }
 
@@ -331,15 +333,15 @@ impl Leader {
     /// in order: if a follower confirms a round that was sent after the append, it has received the append and
     /// dropped it. Only then is the append sent again.
     ///
-    /// Returns the highest round that was sent before any append that is still overdue, so that the next heartbeat
-    /// can carry a later round.
+    /// Each append remembers the last round that was sent before it. Returns the highest such round of the appends that
+    /// are still overdue, so that the next heartbeat can carry a later one.
     fn retry_overdue_appends(&mut self, common: &Common) -> Option<u64> {
-        let sent_by = common.now - common.settings.election_timeout;
+        let overdue_cutoff = common.now - common.settings.election_timeout;
         let mut overdue_round = None;
         for follower in self.followers.values_mut() {
-            follower.progress.retry_overdue(sent_by);
+            follower.progress.retry_overdue(overdue_cutoff);
             if follower.linked {
-                overdue_round = overdue_round.max(follower.progress.overdue(sent_by));
+                overdue_round = overdue_round.max(follower.progress.overdue(overdue_cutoff));
             }
         }
         overdue_round
@@ -410,9 +412,9 @@ impl Leader {
         self.transfer.is_none() && self.may_append(common)
     }
 
-    /// Returns `true` if the cluster is bootstrapped, and this leader is still a voter.
+    /// Returns `true` if the log has an entry after the genesis, and this leader is still a voter.
     pub(super) fn may_append(&self, common: &Common) -> bool {
-        // The leader appends the first entry after the genesis by itself, once the genesis is committed.
+        // Nothing else is appended until the leader has followed the committed genesis with an entry of its own.
         common.log.has_non_genesis_entry() && common.is_voter()
     }
 
@@ -506,7 +508,7 @@ impl Leader {
                 return Err(CloseReason::WentBack { acknowledged: matched });
             }
             DurableMessage::Conflict { probed, hint, .. } => {
-                let next_probe = common.log.last_not_above(hint).index;
+                let next_probe = common.log.last_possible_match(hint).index;
                 if hint.index.min(common.log.last().index) > progress.matched && is(Mutant::NackAdvancesMatch)
                 {
                     progress.matched = hint.index.min(common.log.last().index);
@@ -554,7 +556,7 @@ impl Leader {
         Ok(())
     }
 
-    /// Records the state hash that a voter reports. If the comparison shows that this node's state has diverged, it halts.
+    /// Records the state hash that a voter reports. If the comparison shows that this node's state has diverged, this node halts.
     fn record_state_hash(
         &mut self,
         common: &mut Common,

@@ -65,7 +65,7 @@ impl Common {
 impl Leader {
     /// Appends an entry of level 2 that changes nothing, if the cluster uses discovery and has none yet.
     pub(super) fn raise_level(&mut self, common: &mut Common) {
-        let should_raise = common.settings.raises_level
+        let should_raise = common.settings.enables_batches_early
             && common.log.level() == Level::One
             && self.may_append(common)
             && self.check_level(common, Level::Two).is_ok();

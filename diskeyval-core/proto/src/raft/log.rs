@@ -281,7 +281,7 @@ impl Log {
 
     /// Returns the last entry whose index is at most `hint.index` and whose term is at most `hint.term`;
     /// zero if there is none in memory. A log that ends with `hint` cannot match ours after that entry.
-    pub(crate) fn last_not_above(&self, hint: EntryId) -> EntryId {
+    pub(crate) fn last_possible_match(&self, hint: EntryId) -> EntryId {
         let not_above = self.entries.partition_point(|entry| entry.term <= hint.term) as u64;
         let index = hint.index.min(Index(self.base.index.0 + not_above));
         match self.term(index) {
@@ -428,9 +428,9 @@ mod tests {
     #[test]
     fn a_hint_skips_whole_terms() {
         let log = log(&[1, 2, 2, 2, 5, 5]);
-        assert_eq!(log.last_not_above(EntryId::new(7, 4)), EntryId::new(5, 2));
-        assert_eq!(log.last_not_above(EntryId::new(99, 5)), EntryId::new(7, 5));
-        assert_eq!(log.last_not_above(EntryId::new(4, 0)), EntryId::new(0, 0));
+        assert_eq!(log.last_possible_match(EntryId::new(7, 4)), EntryId::new(5, 2));
+        assert_eq!(log.last_possible_match(EntryId::new(99, 5)), EntryId::new(7, 5));
+        assert_eq!(log.last_possible_match(EntryId::new(4, 0)), EntryId::new(0, 0));
     }
 
     /// Returns `log(&[1, 2, 2, 5])` with all but the last entry applied, compacted up to `up_to`.
@@ -474,10 +474,10 @@ mod tests {
     #[test]
     fn a_hint_below_the_base_matches_no_entry() {
         let log = released(3);
-        assert_eq!(log.last_not_above(EntryId::new(4, 2)), EntryId::new(4, 2));
-        assert_eq!(log.last_not_above(EntryId::new(3, 2)), EntryId::new(3, 2));
-        assert_eq!(log.last_not_above(EntryId::new(2, 9)), EntryId::default());
-        assert_eq!(log.last_not_above(EntryId::new(9, 1)), EntryId::default());
+        assert_eq!(log.last_possible_match(EntryId::new(4, 2)), EntryId::new(4, 2));
+        assert_eq!(log.last_possible_match(EntryId::new(3, 2)), EntryId::new(3, 2));
+        assert_eq!(log.last_possible_match(EntryId::new(2, 9)), EntryId::default());
+        assert_eq!(log.last_possible_match(EntryId::new(9, 1)), EntryId::default());
     }
 
     #[test]

@@ -210,7 +210,7 @@ impl Raft {
             Role::Follower | Role::Candidate(_) => {
                 Deadline { at: self.common.election.election_at, why: Timer::Election }
                     .or(self.failover_turns.as_ref().map(|turns| turns.next_at), Timer::Election)
-                    .or(self.next_measurement_at(), Timer::Heartbeat)
+                    .or(self.next_turn_due_at(), Timer::Heartbeat)
             }
             Role::Leader(leader) => leader.deadline(&self.common),
         };

@@ -6,7 +6,7 @@
 //! members run on similar machines, another leader would be just as late, so an election would not help.
 //!
 //! 1. A node measures how late its turns (the steps of the engine) come, and how long its records wait for
-//!    the disk. Its patience is three times the longest delay, from the election timeout up to a limit. It
+//!    the disk. Its patience is three times the longest delay, but at least the election timeout and at most a limit. It
 //!    is halved after 30 s without such a delay. A delay above the limit is an outage, and is ignored.
 //! 2. A leader that has lost its quorum, and is elected again within that limit, has given up too early: its
 //!    majority depends on a voter that stalls at times. So its patience triples, up to the limit.
@@ -207,7 +207,7 @@ impl Raft {
     /// Returns the deadline that a follower or candidate gives its driver for the next turn: two heartbeats after
     /// the latest turn. A turn that comes later than that is late. Usually a heartbeat causes a turn before.
     #[inline]
-    pub(super) fn next_measurement_at(&self) -> Option<Instant> {
+    pub(super) fn next_turn_due_at(&self) -> Option<Instant> {
         let Common { patience, leader, now, settings, .. } = &self.common;
         // A non-voter without a leader has no timeout to adapt.
         let measures = patience.max_timeout.is_some() && (leader.is_some() || self.common.is_voter());
@@ -221,7 +221,7 @@ impl Raft {
         // `common.now` is still the time of the previous turn, so this is the deadline that that turn has set.
         let due = match &self.role {
             Role::Leader(leader) => Some(leader.heartbeat_at),
-            Role::Follower | Role::Candidate(_) => self.next_measurement_at(),
+            Role::Follower | Role::Candidate(_) => self.next_turn_due_at(),
         };
         self.common.now = now;
         if let Some(due) = due

@@ -130,7 +130,7 @@ impl Progress {
     }
 
     /// Returns `true` if the logs match, and all entries up to this one were sent.
-    pub(super) fn was_sent(&self, last: Index) -> bool {
+    pub(super) fn was_sent_up_to(&self, last: Index) -> bool {
         matches!(self.replication, Replication::Stream { next, .. } if next > last)
     }
 
@@ -181,22 +181,22 @@ impl Progress {
         has_advanced
     }
 
-    /// Returns the round that preceded the oldest unanswered append, if that append was sent by `sent_by`. On
+    /// Returns the round that preceded the oldest unanswered append, if that append was sent by `overdue_cutoff`. On
     /// a slow link the append may still be in transit; the confirmation of a later round shows that it has
     /// arrived.
-    pub(crate) fn overdue(&self, sent_by: Instant) -> Option<u64> {
+    pub(crate) fn overdue(&self, overdue_cutoff: Instant) -> Option<u64> {
         let first = match &self.replication {
             Replication::Probe { asked, .. } => asked.map(|asked| asked.sent),
             Replication::Stream { in_flight, .. } => in_flight.front().map(|first| first.sent),
             Replication::Snapshot { .. } => None,
         };
-        first.filter(|sent| sent.at <= sent_by).map(|sent| sent.round)
+        first.filter(|sent| sent.at <= overdue_cutoff).map(|sent| sent.round)
     }
 
     /// Sends an overdue append again if the follower has received it without effect: it did not accept this
     /// leader yet (see `Common::accepts_from`), or its disk was full.
-    pub(crate) fn retry_overdue(&mut self, sent_by: Instant) {
-        if self.overdue(sent_by).is_some_and(|round| self.confirmed_round > round) {
+    pub(crate) fn retry_overdue(&mut self, overdue_cutoff: Instant) {
+        if self.overdue(overdue_cutoff).is_some_and(|round| self.confirmed_round > round) {
             let next = match self.replication {
                 Replication::Probe { next, .. } => next,
                 _ => self.matched.next(),

@@ -22,12 +22,13 @@ impl Leader {
         let header = AppendHeader { term: common.term, log: cluster, configuration, commit: common.commit };
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
             let progress = &mut follower.progress;
-            if progress.was_sent(last) {
+            if progress.was_sent_up_to(last) {
                 continue;
             }
             // Entries for a spare follower, one that is not needed for the majority, may wait, unless a leadership transfer or the follower
             // itself needs them now. `hold_if_spare` sets `held_until`.
-            if self.pacing.hold_if_spare(progress, last, common.now)
+            let is_held = self.pacing.hold_if_spare(progress, last, common.now);
+            if is_held
                 && self.transfer.is_none()
                 && !is_waiting_for_commit(common, peer, progress, self.commit_messages.awaited_by_all)
             {
@@ -40,7 +41,7 @@ impl Leader {
                 common
                     .send(peer.clone(), Outgoing::LeaderMessage(LeaderMessage::Append(append), entry_count));
             }
-            if progress.was_sent(last) {
+            if progress.was_sent_up_to(last) {
                 progress.held_until = None;
             }
         }
@@ -88,11 +89,11 @@ fn take_next_append(
     let sent_up_to = Index(prev.index.0 + entry_count as u64);
     debug_assert!(sent_up_to <= last, "the next index is at most one after the log");
     debug_assert!(entry_count <= MAX_BATCH_ENTRIES, "an append fits a frame");
-    let append = InFlight { sent: progress.sent(common.now), last: sent_up_to, bytes: size };
+    let record = InFlight { sent: progress.sent(common.now), last: sent_up_to, bytes: size };
     match &mut progress.replication {
-        Replication::Probe { asked, .. } => *asked = Some(append),
+        Replication::Probe { asked, .. } => *asked = Some(record),
         Replication::Stream { next, in_flight, bytes } => {
-            in_flight.push_back(append);
+            in_flight.push_back(record);
             *bytes += size;
             *next = sent_up_to.next();
         }

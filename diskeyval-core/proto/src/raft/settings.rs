@@ -19,7 +19,7 @@ pub(super) struct RaftSettings {
     pub(super) lease: Option<Duration>,
     /// Whether a leader enables batch writes (`Level::Two` of the log, see `levels.rs`) before any write
     /// needs them.
-    pub(super) raises_level: bool,
+    pub(super) enables_batches_early: bool,
     /// Whether the cluster may have observers: nodes outside the membership that follow the log, and so hold
     /// most of it when they become followers.
     pub(super) may_have_observers: bool,
@@ -34,7 +34,8 @@ impl RaftSettings {
             append_window: settings.limits.append_window,
             log_bytes: settings.limits.log_bytes,
             lease: settings.lease,
-            raises_level: settings.discovery.is_some() && !settings.hold_level,
+            // `hold_level` keeps a downgrade possible.
+            enables_batches_early: settings.discovery.is_some() && !settings.hold_level,
             may_have_observers: settings.discovery.is_some(),
         }
     }

@@ -229,7 +229,7 @@ impl Server {
         let needs_page = scope != Scope::Nothing && deliveries.pages.is_empty() && !deliveries.has_backlog();
         if core::mem::replace(&mut deliveries.scope, scope) != scope || needs_page {
             let journal =
-                JournalScope { messages: MESSAGES.into(), other_keys: scope == Scope::MessagesAndEvents };
+                JournalScope { message_prefix: MESSAGES.into(), other_keys: scope == Scope::MessagesAndEvents };
             let request =
                 self.ask(Ask::Journal((scope != Scope::Nothing).then_some(journal)), InFlight::Journal);
             self.deliveries.pages.insert(request, None);
@@ -246,7 +246,7 @@ impl Server {
             .and_then(|page| page.remove())
         {
             let page =
-                page.map_or(JournalPage { messages_lost: u64::MAX, ..JournalPage::default() }, |page| *page);
+                page.map_or(JournalPage { messages_lost_up_to: u64::MAX, ..JournalPage::default() }, |page| *page);
             self.disconnect_after_loss(&page);
             self.deliveries.steps.extend(page.steps);
         }
@@ -271,16 +271,16 @@ impl Server {
 
     /// Ends the connections of the subscribers that may have missed something. So they find out.
     fn disconnect_after_loss(&mut self, page: &JournalPage) {
-        if page.messages_lost == 0 && page.others_lost == 0 {
+        if page.messages_lost_up_to == 0 && page.others_lost_up_to == 0 {
             return;
         }
         let mut lost = BTreeSet::new();
         for (subscription, clients) in self.shared.subscribers.all() {
             let up_to =
-                page.messages_lost.max(if subscription.can_match_events() { page.others_lost } else { 0 });
+                page.messages_lost_up_to.max(if subscription.can_match_events() { page.others_lost_up_to } else { 0 });
             lost.extend(clients.iter().filter(|(_, since)| **since < up_to).map(|(id, _)| *id));
         }
-        if page.messages_lost == u64::MAX {
+        if page.messages_lost_up_to == u64::MAX {
             lost.extend(self.deliveries.preparing.keys());
         }
         self.send_away(|session| lost.contains(&session.caller.id));

@@ -83,7 +83,7 @@ pub(crate) fn events_of(steps: &[Step], is_hash: fn(&[u8]) -> bool) -> Vec<(&Ste
             StepKind::Note | StepKind::Nothing => continue,
             StepKind::Set { .. } if is_hash(&step.value) => Event::HSet,
             StepKind::Set { .. } => Event::Set,
-            StepKind::Added => Event::IncrBy,
+            StepKind::Incremented => Event::IncrBy,
             StepKind::Expiry { expires: true } => Event::Expire,
             StepKind::Expiry { expires: false } => Event::Persist,
             StepKind::Deleted => Event::Del,

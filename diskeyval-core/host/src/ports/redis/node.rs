@@ -76,12 +76,12 @@ fn page(watched: Watched, position: &mut Option<Position>) -> JournalPage {
         *position = Some(reached);
     }
     let steps = updates.into_iter().filter(|update| update.revision > seen).map(step).collect();
-    JournalPage { steps, messages_lost: lost, others_lost: lost }
+    JournalPage { steps, messages_lost_up_to: lost, others_lost_up_to: lost }
 }
 
 fn step(Update { key, value, revision, cause, .. }: Update) -> Step {
     let kind = match cause {
-        Cause::Added => StepKind::Added,
+        Cause::Added => StepKind::Incremented,
         Cause::Expiry => StepKind::Expiry { expires: true },
         Cause::Deleted => StepKind::Deleted,
         Cause::Expired => StepKind::Expired,

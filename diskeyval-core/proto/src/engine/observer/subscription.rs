@@ -5,7 +5,7 @@
 //!
 //! 1. Entries wait in a *backlog* while the disk is busy. Other messages wait there until the entries before them are applied, so an
 //!    answer never overtakes the entries that it reflects.
-//! 2. `LedBy` is the message in which the member names its leader and term. It follows all entries that the member has applied.
+//! 2. `LedBy` is the message in which the member names its leader and term. The member sends it after all entries that it has applied.
 //!    So the first `LedBy` that names a leader also means that the
 //!    observer has *caught up*.
 //! 3. An *inquiry* is a subscription without a feed: it only fetches the status of a member. A node makes one if its files are damaged,
@@ -28,7 +28,7 @@ use crate::client::{Uplink, Waiting};
 use crate::io::{Input, Read};
 use crate::kv::Snapshot;
 use crate::mutants::{Mutant, is, mutate};
-use crate::raft::Raft;
+use crate::raft::{Gap, Raft};
 use crate::requests::PendingRequests;
 use crate::store::gate::Receipt;
 use crate::transport::client_wire::{CLIENT_VERSIONS, DESCRIBE_VERSION};
@@ -139,7 +139,8 @@ impl Subscription {
         self.status.as_ref()?.status()
     }
 
-    /// Returns after which entry the feed should begin: just before the last entry, or else at the commit index.
+    /// Returns after which entry the feed should begin: just before the last entry, so that the member confirms the tail. Without a log,
+    /// or with a tail that a member could not confirm, the feed begins after the commit index.
     fn resume_after(&self, raft: &Raft) -> Index {
         let last = raft.log().last().index;
         if last == Index(0) || !raft.is_bootstrapped() || self.distrusts_log_tail {
@@ -199,7 +200,9 @@ impl Subscription {
         }
         match message {
             ClientMessage::Entries { first, entries } => self.on_entries(first, &entries, node)?,
+            // A chunk of a snapshot.
             ClientMessage::State { bytes, done } => return self.on_snapshot_chunk(&bytes, done, node),
+            // `LedBy` came without our last entry, so the member lacks that entry. A member without a leader may merely lag.
             ClientMessage::LedBy { id: Some(_), .. } if self.has_unconfirmed_tail(node) => {
                 return Err(self.distrust_log_tail());
             }
@@ -249,10 +252,10 @@ impl Subscription {
             node.raft.raise_term(entry.term)?;
         }
         self.backlog.push_entries(first, entries)?;
-        // While the observer catches up, entries show that the member is useful, so the observer stays with it. Later they do not: a
-        // member that lags behind its leader sends entries, too.
+        // While the observer catches up, entries show that the member is useful, so the observer stays with it. Once it has caught
+        // up, entries are no reason to stay: a lagging member sends them, too.
         if self.caught_up.is_none() {
-            self.uplink.mark_node_useful();
+            self.uplink.mark_connection_useful();
         }
         self.store(node)
     }
@@ -264,7 +267,7 @@ impl Subscription {
         is_last: bool,
         node: &mut Subscriber<'_>,
     ) -> Result<Option<Snapshot>, CloseReason> {
-        self.uplink.mark_node_useful();
+        self.uplink.mark_connection_useful();
         let Some(snapshot) = self.backlog.push_snapshot_chunk(chunk, is_last)? else { return Ok(None) };
         if snapshot.genesis.cluster != self.cluster {
             return Err(CloseReason::Malformed);
@@ -273,8 +276,8 @@ impl Subscription {
         Ok(Some(snapshot))
     }
 
-    /// Returns `true` if the feed began above the commit index, and nothing that has arrived raises the commit index that far. A
-    /// snapshot that is being installed still may.
+    /// Returns `true` if the feed began within the tail of the log, and the member has sent no entry that confirms the tail. A snapshot
+    /// that is being installed replaces the tail, which then needs no confirmation.
     fn has_unconfirmed_tail(&self, node: &Subscriber<'_>) -> bool {
         !node.is_installing && self.backlog.has_unconfirmed_tail(node.raft)
     }
@@ -282,9 +285,12 @@ impl Subscription {
     /// Moves entries from the backlog into the log, unless a snapshot is being installed.
     fn store(&mut self, node: &mut Subscriber<'_>) -> Result<(), CloseReason> {
         if node.is_installing {
-            Ok(())
-        } else {
-            self.backlog.store(node.raft).map_err(|_| self.distrust_log_tail())
+            return Ok(());
+        }
+        match self.backlog.store(node.raft) {
+            Ok(()) => Ok(()),
+            // The entry neither matches our last entry, nor follows the commit index.
+            Err(Gap) => Err(self.distrust_log_tail()),
         }
     }
 
@@ -361,9 +367,14 @@ impl Subscription {
         Ok(None)
     }
 
-    fn ask(&mut self, question: u64, what: ClientQuestion) {
+    fn ask(&mut self, id: u64, question: ClientQuestion) {
         // `seen` lets a client demand a recent state for a local read. An observer asks for no local reads.
-        self.uplink.send(ClientMessage::Ask { question, within: ANSWER_TIMEOUT_MS, seen: 0, what });
+        self.uplink.send(ClientMessage::Ask {
+            question: id,
+            within: ANSWER_TIMEOUT_MS,
+            seen: 0,
+            what: question,
+        });
     }
 
     /// Asks the member for a read of no keys, as a barrier: the answer follows all entries up to the read index.
@@ -373,7 +384,8 @@ impl Subscription {
 
     /// Returns what the observer waits for, which sets the timeouts of its connection:
     ///
-    /// - While its disk is behind, it cannot be served. It expects some message (`ForNews`) if it is connected, and otherwise nothing.
+    /// - While its disk is behind, it cannot be served. It expects some message (`ForNews`) if it is connected. Otherwise the result is
+    ///   `None`: it does not connect until the disk has caught up.
     /// - With pending requests, it expects answers (`ToBeServed`).
     /// - Otherwise it still expects some message, so that a silent member is noticed.
     fn waiting(&self, requests: &PendingRequests, is_installing: bool) -> Option<Waiting> {

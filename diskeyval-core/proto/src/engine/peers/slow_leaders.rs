@@ -2,12 +2,14 @@
 //! little bandwidth, is starved of CPU, or is far away.
 //!
 //! Each voter times round trips to its leader (`round_trips.rs`). While they are slow, it sends a *complaint* to
-//! all members. Only voters complain. A complaint has one of three urgencies:
+//! all members. A node that does not vote sends none. A complaint has one of three urgencies:
 //!
 //! - `Patient`: the leader is slow, but the voter is backing off. A loaded leader always looks worse than idle
 //!   followers, so each time a leader is replaced, the voters wait longer before they replace the next one.
 //! - `Due`: the leader should be replaced.
 //! - `CallsFail`: reads or writes of the voter's application fail, too.
+//!
+//! The rules:
 //!
 //! 1. A leader is replaced when a majority of all voters complain with at least `Due`, unless it has an excuse.
 //!    A single complaint with `CallsFail` cancels both excuses.
@@ -17,8 +19,8 @@
 //!    than the writes is no excuse once a round trip has taken a whole election timeout.
 //! 4. That notice queues behind the snapshot itself, so the receiver may not get it. A member that receives a
 //!    snapshot, or does not vote, therefore assumes the second excuse.
-//! 5. Replacing takes two steps. The leader *yields*: it tries a leadership transfer, and then steps down. The
-//!    other members wait for that, and then close their links to it, since the messages queued there would keep
+//! 5. Each node takes two steps. The leader *yields*: it first tries a leadership transfer, and then steps down. The
+//!    other members first wait for that, and then close their links to it, since the messages queued there would keep
 //!    them following it.
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
@@ -107,7 +109,7 @@ impl SlowLeaders {
 
     /// Begins to judge the leader of a new term. If the same node is elected again, its round trips are kept.
     #[cold]
-    pub(in crate::engine) fn on_leader_change(&mut self, node: &mut Parts<'_>) {
+    pub(in crate::engine) fn on_leader_known(&mut self, node: &mut Parts<'_>) {
         let term = node.raft.term();
         if self.leader_of(term).is_some() {
             // The leader of this term is known already.

@@ -3,9 +3,9 @@
 //! 1. Each member has a quota of its own, and reports it to the others (`quota/reports.rs`). The smallest one is the quota of the cluster.
 //! 2. The leader refuses writes that would exceed the quota of the cluster (`quota/admission.rs`).
 //! 3. A node that is short of memory *lowers* its quota for a while (`memory.rs`).
-//! 4. A node without a configured quota derives three sizes from its memory (`Limits::default_quotas`). The smallest, a quarter of the
-//!    memory, is the default. The other two are for data that a release without quotas has stored: at its start, the node takes the
-//!    smallest size that holds its data, or else the largest.
+//! 4. A node without a configured quota has a default of a quarter of its memory. If its stored data does not fit that at the start, for
+//!    example after an upgrade from a release without quotas, it takes a higher quota: what log and buffers leave (at least 3/8 of the
+//!    memory), or else 7/8 of the memory. `Limits::default_quotas` computes the three.
 
 mod admission;
 mod reports;
@@ -20,14 +20,15 @@ pub(in crate::engine) use admission::OverQuota;
 use admission::with_reserve;
 use reports::Reported;
 
-/// A quota is never lowered below five eighths: four for the data, and one for writes in progress. So one starved member cannot take
-/// all room away from the cluster.
+/// A node never lowers its quota below 5/8 of the normal value. Its quota limits the whole cluster, so one starved member must not take
+/// all room away: half of the quota stays, and an eighth for writes in progress.
 const MIN_LOWERED_EIGHTHS: usize = 5;
 
 /// The quotas that a node knows: its own, those of its peers, and that of the cluster.
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Quota {
-    own: OwnQuota,
+    /// The quota of this node, without any lowering.
+    normal: OwnQuota,
     /// The quota in force while memory is short (`memory.rs`).
     lowered: Option<usize>,
     /// The size limit of this node's log in memory. It is no part of the quota, but is reported in the same message.
@@ -52,13 +53,13 @@ enum OwnQuota {
 
 impl Quota {
     pub(in crate::engine) fn new(limits: &Limits) -> Quota {
-        let own = match (limits.state_bytes, limits.default_quotas()) {
+        let normal = match (limits.state_bytes, limits.default_quotas()) {
             (Some(quota), _) => OwnQuota::Fixed(quota),
             (None, Some(quotas)) => OwnQuota::Undecided(quotas),
             (None, None) => OwnQuota::None,
         };
         Quota {
-            own,
+            normal,
             lowered: None,
             log_bytes: limits.log_bytes,
             peers: SmallMap::new(),
@@ -68,8 +69,8 @@ impl Quota {
     }
 
     /// Returns this node's quota in force, which is lowered if memory is short. `None` if it is unlimited, or not chosen yet.
-    pub(in crate::engine) fn own(&self) -> Option<usize> {
-        if let OwnQuota::Fixed(quota) = self.own { self.lowered.or(Some(quota)) } else { None }
+    pub(in crate::engine) fn in_force(&self) -> Option<usize> {
+        if let OwnQuota::Fixed(quota) = self.normal { self.lowered.or(Some(quota)) } else { None }
     }
 
     /// Returns the lowered quota of this node, while memory is short.
@@ -79,7 +80,7 @@ impl Quota {
 
     /// Lowers the quota of this node towards `bytes`, or restores it if `bytes` is `None`.
     pub(in crate::engine) fn lower_to(&mut self, bytes: Option<usize>, transport: &mut Transport) {
-        let OwnQuota::Fixed(quota) = self.own else { return };
+        let OwnQuota::Fixed(quota) = self.normal else { return };
         let min = quota / 8 * MIN_LOWERED_EIGHTHS;
         // A lowered quota does not rise again until it is restored.
         let max = self.lowered.unwrap_or(quota);
@@ -98,7 +99,7 @@ impl Quota {
 
     /// Returns `true` until this member has chosen its quota.
     pub(in crate::engine) fn is_undecided(&self) -> bool {
-        matches!(self.own, OwnQuota::Undecided(_))
+        matches!(self.normal, OwnQuota::Undecided(_))
     }
 
     /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members
@@ -111,7 +112,8 @@ impl Quota {
         kv: &Machine,
         transport: &mut Transport,
     ) -> Option<Event> {
-        let OwnQuota::Undecided(quotas @ [default, .., highest]) = self.own else { return None };
+        let OwnQuota::Undecided(quotas @ [default, .., highest]) = self.normal else { return None };
+        // The stored data is complete once the entries that were read at the start are applied.
         let is_replaying = kv.applied() < raft.last_restored().min(raft.log().last().index);
         if is_replaying {
             return None;
@@ -119,7 +121,7 @@ impl Quota {
         let used = kv.bytes();
         let quota =
             quotas.into_iter().find(|quota| holds_stored_data(*quota, kv, incarnation)).unwrap_or(highest);
-        self.own = OwnQuota::Fixed(quota);
+        self.normal = OwnQuota::Fixed(quota);
         self.computed_for = None;
         transport.send_to_all(|| self.report());
         (quota > default).then_some(Event::QuotaRaised { used, default, quota })
@@ -129,18 +131,18 @@ impl Quota {
     #[inline]
     pub(in crate::engine) fn refresh(
         &mut self,
-        own: &NodeId,
+        own_id: &NodeId,
         now: Instant,
         raft: &Raft,
         transport: &Transport,
     ) {
         if self.computed_for != Some(raft.configuration().entry()) {
-            self.find_smallest(own, now, raft, transport);
+            self.find_smallest(own_id, now, raft, transport);
         }
     }
 
     #[cold]
-    fn find_smallest(&mut self, own: &NodeId, now: Instant, raft: &Raft, transport: &Transport) {
+    fn find_smallest(&mut self, own_id: &NodeId, now: Instant, raft: &Raft, transport: &Transport) {
         let members = raft.configuration();
         // Forget expired reports, and those of former members. A linked node may be about to become a member.
         self.peers.retain(|peer, reported| {
@@ -148,7 +150,7 @@ impl Quota {
                 && (members.has_member(peer) || transport.is_linked(peer))
         });
         let quotas = self.peers.iter().map(|(peer, reported)| (reported.quota, peer));
-        let quotas = quotas.chain(self.own().map(|quota| (quota, own)));
+        let quotas = quotas.chain(self.in_force().map(|quota| (quota, own_id)));
         self.smallest = quotas
             .filter(|(_, node)| members.has_member(node))
             .min()
@@ -166,11 +168,16 @@ fn holds_stored_data(quota: usize, kv: &Machine, incarnation: Incarnation) -> bo
     if bytes > with_reserve(quota) {
         return false;
     }
-    // The id of the directory shows which release has created it, and quotas came with `Level::Three`.
-    if incarnation.was_created_by_release_with(Level::Three) {
+    if !predates_quotas(incarnation) {
         return true;
     }
-    // An older directory has grown without a quota. Only its times to live may use the reserve, not its keys and values.
+    // This directory has never been under a quota. So keys and values above the quota mean that the quota is too small.
     let bytes_of_keys_and_values = kv.pair_bytes().saturating_sub(kv.lock_bytes());
     bytes_of_keys_and_values <= quota
+}
+
+/// Returns `true` if a release without quotas has created a directory. The incarnation, the id of the directory, records the feature level
+/// of that release, and quotas came with level 3.
+fn predates_quotas(incarnation: Incarnation) -> bool {
+    !incarnation.was_created_by_release_with(Level::Three)
 }

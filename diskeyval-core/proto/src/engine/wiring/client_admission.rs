@@ -33,7 +33,8 @@ impl Engine {
     /// Drops the scans that were not continued in time, or that keep too much of earlier states in memory.
     #[inline]
     fn expire_scans(&mut self) {
-        let max_pinned_bytes = || self.state.quota.own().unwrap_or(0).max(self.settings.limits.buffer_bytes);
+        let max_pinned_bytes =
+            || self.state.quota.in_force().unwrap_or(0).max(self.settings.limits.buffer_bytes);
         self.clients.expire(self.now, &self.state.kv, max_pinned_bytes);
     }
 

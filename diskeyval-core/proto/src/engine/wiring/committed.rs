@@ -158,7 +158,7 @@ impl Engine {
     /// Passes the applied membership on to the other parts, and records whether it admits this node.
     pub(in crate::engine) fn on_members_applied(&mut self) {
         // An observer that becomes a member sees no change of term or leader, so it has to begin judging the leader here.
-        self.slow_leaders.on_leader_change(parts!(self));
+        self.slow_leaders.on_leader_known(parts!(self));
         let Some(members) = self.state.kv.members() else { return };
         if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {
             self.transport.set_members(entry.index, members.clone());

@@ -125,7 +125,7 @@ impl Engine {
 
     /// Returns the followers of this leader that could take more entries: the last one that each was sent, and the last of the log.
     pub fn sent(&self) -> impl Iterator<Item = (&crate::NodeId, crate::Index, crate::Index)> {
-        let sent = self.raft.sent().filter(|_| !self.is_over());
+        let sent = self.raft.followers_with_open_window().filter(|_| !self.is_over());
         sent.map(|(peer, sent)| (peer, sent, self.raft.log().last().index))
     }
 

@@ -10,14 +10,11 @@
 //! ```
 //!
 //! - `Opening` reads and verifies the directory. A memory-only node begins in `Serving`.
-//! - `HandingOver` waits until the cluster can do without this node. Only a node that leaves, or uses discovery, goes through it.
+//! - `HandingOver` waits until the cluster can do without this node. Only a node that leaves the cluster goes through it, or one that
+//!   uses *discovery*: such nodes find each other through DNS, and manage the membership themselves.
 //! - `Stopping` ends the leases that the embedding program holds on keys, transfers leadership, and makes the log durable.
 //! - `Damaged` waits for a reset (`reset.rs`) or a recovery (`recovery.rs`), and then opens the directory again. A reset can also
 //!   lead from `Serving` back to `Opening`.
-//!
-//! With *discovery*, nodes find each other through DNS and manage the membership themselves. Such a node is called a *replica*, and its
-//! *autopilot* does that. An *observer* is a replica that follows the log without being a member. *Founding* is another word for the
-//! bootstrap of a new cluster.
 //!
 //! A fault that endangers the guarantees of the node leads from any phase to `Halted`. [`Phase::leads_to`] lists all transitions.
 
@@ -25,7 +22,7 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use crate::bootstrap::{Bootstrap, BootstrapStatus};
+use crate::bootstrap::Bootstrap;
 use crate::engine::Engine;
 use crate::engine::autopilot::Autopilot;
 use crate::engine::clients::Clients;
@@ -47,7 +44,7 @@ use crate::raft::Raft;
 use crate::requests::{AdminRequests, PendingRequests};
 use crate::snapshot::Snapshots;
 use crate::store::Opening;
-use crate::transport::{PeerState, Transport};
+use crate::transport::Transport;
 use crate::types::{
     Asker, CloseReason, Doubt, Error, Fault, Incarnation, Instant, OpId, Refusal, Settings, StorageFault,
     StorageKind,
@@ -72,7 +69,7 @@ impl Engine {
         let mut engine = Engine::with_empty_state(&settings, incarnation, &mut prng);
         if settings.storage == StorageKind::Disk {
             engine.transport.set_not_ready(CloseReason::Starting);
-            // Under discovery, the node may never become a member, so its files stay small until it has a log.
+            // With discovery, the node may never become a member, so its log may stay empty. Little space is preallocated then.
             let opening = Opening::new(origin(&settings, incarnation, &mut prng))
                 .may_stay_empty(settings.discovery.is_some());
             let opener = Opener::new(opening, NextIncarnation { settings, prng });
@@ -120,7 +117,7 @@ impl Engine {
     /// Changes the phase, and returns the previous one. No other function changes it.
     pub(super) fn enter_phase(&mut self, next: Phase) -> Phase {
         debug_assert!(self.phase.leads_to(&next), "no node goes from {:?} to {next:?}", self.phase);
-        // With discovery, the replica marks itself as ending, so that no leader admits it.
+        // With discovery, the node tells others that it is ending, so that no leader admits it.
         if next.is_ending()
             && let Some(replicas) = self.transport.replicas_mut()
         {
@@ -138,8 +135,10 @@ impl Engine {
         self.disk.records_at_open.get_or_insert_with(|| self.raft.durable_records());
     }
 
-    /// Passes the stored log to Raft, once everything that was read is known to be durable. It may have come from the cache of a
-    /// crashed process, so the store writes its end again.
+    /// Passes the stored log to Raft, if the opening has completed.
+    ///
+    /// A crashed run may have left its last write only in the cache of the operating system. So the opening completes only after the
+    /// store has written the end of the log again.
     fn continue_opening(&mut self) {
         let Phase::Opening(opener) = &mut self.phase else { return };
         let log_base = opener.base();
@@ -166,19 +165,21 @@ impl Engine {
             && let Some(snapshot) = opener.snapshot
         {
             self.state.kv = snapshot.machine;
+            // Keys expire by a replicated time, which goes on from that of the snapshot.
             self.state.clock.follow(&self.raft, &self.state.kv);
             // The program has had no change events for the keys in the snapshot.
             self.reported.resync_pending = true;
         }
         self.own.incarnation = incarnation;
         self.seat.is_reset = is_reset;
-        self.snapshots.recall(&self.raft, &self.state.kv);
+        self.snapshots.resume_after_opening(&self.raft, &self.state.kv);
         // This comes before `set_ready`: the first handshake must already contain the cluster id.
         self.set_cluster_and_version();
         self.transport.set_ready(incarnation);
         if let Some(replicas) = self.transport.replicas_mut() {
-            replicas.set_stored(self.raft.addresses_in_log().cloned().collect(), self.now);
+            replicas.set_addresses_from_log(self.raft.addresses_in_log().cloned().collect(), self.now);
         }
+        // The members in the snapshot count as applied.
         self.on_members_applied();
         self.start_timers();
     }
@@ -195,29 +196,6 @@ impl Engine {
             }
             fault => self.halt(Fault::Storage(fault)),
         }
-    }
-
-    /// Decides whether this node may take part in the bootstrap of a cluster with fixed members. With discovery, the autopilot decides.
-    pub(in crate::engine) fn check_bootstrap(&mut self) {
-        if self.raft.is_bootstrapped() || self.autopilot.discovery.is_some() {
-            return;
-        }
-        let status = self.bootstrap.check(self.now, self.transport.peers());
-        if self.has_peer_in_other_cluster() {
-            // Our genesis is uncommitted, and that of the peer is committed, so drop ours.
-            self.raft.drop_bootstrap();
-        }
-        // A node that was reset may have belonged to a cluster before, and one that joins expects an existing cluster.
-        let may_bootstrap = status == BootstrapStatus::Allowed && !self.seat.is_reset && !self.settings.joins;
-        self.raft.allow_bootstrap(may_bootstrap);
-    }
-
-    /// Returns `true` if the log has a genesis (the first entry, with the cluster id), and a peer belongs to another cluster.
-    fn has_peer_in_other_cluster(&self) -> bool {
-        let Some(genesis) = self.raft.log().genesis() else { return false };
-        self.transport
-            .peers()
-            .any(|peer| matches!(peer.state, PeerState::InCluster(cluster) if cluster != genesis.cluster))
     }
 }
 
@@ -251,8 +229,8 @@ impl Engine {
         self.effects.extend(ops.into_iter().map(|(op, what)| Effect::Disk { op, what }));
     }
 
-    /// Passes the result of a disk operation to the store, or to the opener while the node starts. In the phase `Damaged`, results go
-    /// to `disk_done_while_damaged` instead.
+    /// Passes the result of a disk operation to the store, or to the opener while the node starts. In the phase `Damaged`, the caller
+    /// uses `disk_done_while_damaged` instead.
     pub(in crate::engine) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
         self.disk.times.done(op, self.now);
         let Phase::Opening(opener) = &mut self.phase else {
@@ -320,32 +298,9 @@ impl Engine {
         }
     }
 
-    /// Advances the handover, and runs the periodic checks of the autopilot, which manages the members under discovery.
-    ///
-    /// The checks are due twice in a heartbeat interval. They need no timer: heartbeats, probes and the election timer wake the engine
-    /// often enough.
-    #[inline(never)]
-    pub(in crate::engine) fn check_autopilot(&mut self) {
-        let is_handover_over = self.autopilot.continue_handover(parts!(self), &self.observer);
-        if is_handover_over && let Some(handover) = self.phase.handover() {
-            self.begin_stop(handover.stop_requests.clone());
-        }
-        if self.phase.takes_part() {
-            let may_observe = !self.is_handing_over() && !self.recovery.is_under_way();
-            let parts = parts!(self);
-            self.autopilot.found_cluster_if_allowed(parts, &self.observer);
-            let disk_ops_so_far = self.disk.next_op;
-            self.autopilot.report_catch_up_progress(parts, disk_ops_so_far);
-            // A replica becomes an observer if the cluster has no room for another member.
-            self.observer.check_observing(parts, may_observe);
-            self.autopilot.manage_members_and_probes(parts, &self.observer);
-        }
-        self.autopilot.schedule_check(self.now + self.settings.heartbeat / 2, &self.phase);
-    }
-
     /// Begins to end the leases on the program's keys, and to transfer leadership. The whole stop takes at most one election timeout.
     /// `stop_requests` are answered at its end.
-    fn begin_stop(&mut self, stop_requests: Vec<Asker>) {
+    pub(super) fn begin_stop(&mut self, stop_requests: Vec<Asker>) {
         let timeout = self.settings.election_timeout;
         // The leases get half of the time. The other half is for the log.
         let are_leases_ending = self.requests.end_leases(self.now + timeout / 2);
@@ -353,7 +308,7 @@ impl Engine {
             // Their writes have to go out first: a leader takes no writes while it transfers leadership.
             self.send_requests();
         }
-        // A leader records the time by which keys expire, so that the next leader continues from there.
+        // A leader appends the current replicated time, the clock of expiring keys, so that the next leader continues from there.
         self.state.clock.write_time(&self.settings, &mut self.raft, &self.state.kv);
         // This does nothing unless the node leads.
         self.raft.transfer_leadership();

@@ -101,7 +101,7 @@ impl Engine {
                     Ok(_) | Err(_) => return self.transport.cut(from, CloseReason::Malformed),
                 };
                 let refused = match appended {
-                    Ok(()) => return self.raft.set_awaited_by(from),
+                    Ok(()) => return self.raft.mark_last_entry_awaited_by(from),
                     Err(NotAppended::Rejected(why)) => Service::Refused { seq, attempt, why },
                     Err(NotAppended::TooNew(why)) => Service::TooNew { seq, attempt, why: why.to_string() },
                     Err(NotAppended::OverQuota(over)) => {

@@ -206,7 +206,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
         trouble: (engine.transport.has_lost_entries && !engine.raft.has_living_leader())
             .then(|| PUT_BACK.into()),
         disk_full: engine.raft.is_disk_full(&engine.own.id),
-        quota_bytes: engine.state.quota.own(),
+        quota_bytes: engine.state.quota.in_force(),
         matched: engine.raft.is_leader().then_some(last.index),
         heard: None,
         version: engine.own.description.version.clone(),
@@ -244,7 +244,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
             linked: peer.linked,
             trouble: trouble.map(ToString::to_string),
             disk_full: engine.raft.is_disk_full(peer.id),
-            quota_bytes: engine.state.quota.of(peer.id),
+            quota_bytes: engine.state.quota.of_peer(peer.id),
             matched: progress.map(|progress| progress.matched),
             heard: progress.and_then(|progress| progress.last_contact).map(|at| engine.now.since(at)),
             version: engine.peer_facts.version_of(peer.id, &engine.transport),

@@ -29,7 +29,7 @@ fn only_an_unlisted_replica_that_may_not_found_reports_its_address() {
 #[test]
 fn a_stored_address_is_dialled_only_if_it_is_listed_or_no_listed_one_answers() {
     let mut replicas = listing(1);
-    replicas.set_stored(vec![address(1), address(2)], at(0));
+    replicas.set_addresses_from_log(vec![address(1), address(2)], at(0));
     let dialled =
         |replicas: &Replicas, second| [1, 2, 3].map(|nth| replicas.may_dial(&address(nth), at(second)));
     assert_eq!([dialled(&replicas, 0), dialled(&replicas, 3)], [[true, false, true], [true; 3]]);

@@ -115,6 +115,12 @@ impl<H: Head, const N: usize> Heads<H, N> {
         self.heads.partition_point(|other| *other < head)
     }
 
+    /// Appends the head of a key to `len` others, given the key without the prefix.
+    #[inline]
+    pub(super) fn push(&mut self, len: usize, suffix: &[u8]) {
+        self.insert(len, len, suffix);
+    }
+
     /// Inserts the head of a key among `len` others, given the key without the prefix.
     pub(super) fn insert(&mut self, index: usize, len: usize, suffix: &[u8]) {
         if index < len {

@@ -123,8 +123,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
 
     /// Appends a pair. Its key must start with the prefix, and be greater than all other keys.
     pub(super) fn push(&mut self, key: Key<'_>, slot: Slot<'_, V>) {
-        // The index of the new pair is also the number of the pairs so far, and `Heads::insert` takes both.
-        let index = self.len();
+        let len = self.len();
         let prefix_len = self.heads.prefix().len();
         match slot {
             Slot::Packed { number, bytes } => {
@@ -135,15 +134,15 @@ impl<V: Value, const N: usize> Leaf<V, N> {
                 for part in parts.filter(|part| !part.is_empty()) {
                     self.records.extend_from_slice(part);
                 }
-                self.heads.insert(index, index, &self.records[suffix_start..suffix_start + suffix_len]);
+                self.heads.push(len, &self.records[suffix_start..suffix_start + suffix_len]);
             }
             Slot::Loose { key, value } => {
-                self.heads.insert(index, index, &key[prefix_len..]);
+                self.heads.push(len, &key[prefix_len..]);
                 self.loose.push((key.clone(), value.clone()));
-                self.loose_bits |= 1 << index;
+                self.loose_bits |= 1 << len;
             }
         }
-        self.ends[index] = to_offset(self.records.len());
+        self.ends[len] = to_offset(self.records.len());
         self.len += 1;
     }
 

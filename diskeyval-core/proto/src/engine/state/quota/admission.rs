@@ -3,17 +3,17 @@
 //! Only the leader checks, before it appends a write, and it assumes that all entries before that write take effect. Applying an entry
 //! ignores quotas, so members with different quotas reach the same state.
 //!
-//! A full store has to be able to clean itself up, and to hand out *locks*, which are keys with a reserved prefix. So there is a
+//! A full store must still be able to give its keys a time to live, which takes bytes, and to hand out *locks*, which are keys with a reserved prefix. So there is a
 //! *reserve* of an eighth above the quota. Even when the reserve is used up, locks are accepted while all locks total at most an eighth of
 //! the quota. So the state can reach one and a quarter times the quota.
 //!
-//! | A write that | is accepted if |
+//! | A write that | is accepted |
 //! |---|---|
 //! | adds nothing | always |
-//! | adds keys, or makes values longer | the state stays within the quota |
-//! | adds only times to live | the state stays within quota and reserve |
-//! | adds only locks | the state stays within quota and reserve, or all locks together stay within an eighth of the quota |
-//! | is any other batch that frees as much as it adds | the state without its locks is within quota and reserve |
+//! | adds keys, or makes values longer | if the state stays within the quota |
+//! | adds only times to live | if the state stays within quota and reserve |
+//! | adds only locks | if the state stays within quota and reserve, or all locks together stay within an eighth of the quota |
+//! | is any other batch that frees as much as it adds | if the state without its locks is within quota and reserve |
 
 use super::Quota;
 use crate::kv::{Growth, Machine};
@@ -52,6 +52,7 @@ pub(super) fn with_reserve(quota: usize) -> usize {
 /// Returns `true` if the table above accepts a write. The entries before the write add at most `pending` bytes.
 #[cold]
 fn fits_near_quota(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
+    // The growth ignores deletions. `locks` is the part of `pairs` and `expiries` that belongs to locks.
     let Growth { pairs, expiries, locks } = kv.growth(content);
     let growth = pairs + expiries;
     let expected = kv.bytes() + pending;

@@ -1,6 +1,6 @@
 //! The reports by which members tell each other their quotas.
 //!
-//! 1. A node reports its quota on each new link, and after each change.
+//! 1. A node that has a quota reports it on each new link, and after each change.
 //! 2. A node remembers the quota of a peer that is down, since that peer has to hold the data when it returns. But it forgets a
 //!    temporary lowering when the link closes: a dead peer could never report the end of the lowering.
 //! 3. A report does not say whether it is lowered. So on a new link, a node reports its unlowered quota first, and the peer takes the
@@ -36,7 +36,7 @@ impl Reported {
 
 impl Quota {
     /// Returns the quota of a peer.
-    pub(in crate::engine) fn of(&self, peer: &NodeId) -> Option<usize> {
+    pub(in crate::engine) fn of_peer(&self, peer: &NodeId) -> Option<usize> {
         self.peers.get(peer).map(|reported| reported.quota)
     }
 
@@ -47,7 +47,7 @@ impl Quota {
 
     /// Returns the message with the limits of this node.
     pub(super) fn report(&self) -> Service {
-        Service::Limits { quota: self.own().map(|quota| quota as u64), log_bytes: self.log_bytes as u64 }
+        Service::Limits { quota: self.in_force().map(|quota| quota as u64), log_bytes: self.log_bytes as u64 }
     }
 
     /// Reports the quota to a newly linked peer. The peer's previous report expires after `wait`, unless it
@@ -62,14 +62,14 @@ impl Quota {
         // The new link may replace an old one.
         self.link_down(peer);
         // The unlowered quota goes first (rule 3).
-        if let (OwnQuota::Fixed(quota), Some(_)) = (self.own, self.lowered) {
+        if let (OwnQuota::Fixed(quota), Some(_)) = (self.normal, self.lowered) {
             transport.send_service(
                 peer,
                 Service::Limits { quota: Some(quota as u64), log_bytes: self.log_bytes as u64 },
                 &[],
             );
         }
-        if !matches!(self.own, OwnQuota::None) {
+        if !matches!(self.normal, OwnQuota::None) {
             transport.send_service(peer, self.report(), &[]);
         }
         if let Some(reported) = self.peers.get_mut(peer) {
