@@ -207,7 +207,7 @@ extend!(UpdateExt for Update {
 });
 
 extend!(ViewExt for View {
-    fn touch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.prefetch(keys) }
+    fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.prefetch(keys) }
     fn has_lease(&self, key: &[u8]) -> bool { self.has_lease(key) }
     fn grows_by(&self, op: &Op) -> bool { self.grows_by(op) }
     fn is_absent_since(&self, key: &[u8], revision: u64) -> bool { self.is_absent_since(key, revision) }

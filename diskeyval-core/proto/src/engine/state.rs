@@ -131,7 +131,7 @@ impl State {
     #[cold]
     fn answer_journal(&mut self, now: Instant, requests: &mut PendingRequests) {
         let Some(OpenJournal { journal, reader }) = self.journal.as_deref_mut() else { return };
-        journal.skip_to(self.kv.applied());
+        journal.mark_gap_up_to(self.kv.applied());
         let Some((ticket, deadline)) = *reader else { return };
         let page = journal.take();
         if page.is_some() || deadline <= now {

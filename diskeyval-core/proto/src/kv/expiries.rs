@@ -3,7 +3,7 @@
 //! 1. The *replicated time* is a part of the state. Entries advance it, and it never goes back. All times and
 //!    durations in this file are milliseconds.
 //! 2. A key expires at a time of its own, or when the lease to which it is attached ends.
-//! 3. A key or lease whose time has come is *due*. It is removed by the next *tick*, an entry that does nothing else
+//! 3. A key or lease whose time has come is *due*. It is removed by a following *tick*, an entry that does nothing else
 //!    ([`Payload::Tick`](crate::types::Payload)), so all nodes remove it at the same revision.
 //! 4. The *session* of a remote client is a lease without keys, whose owner is that client.
 

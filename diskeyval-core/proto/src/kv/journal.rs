@@ -1,13 +1,14 @@
-//! The journal: the operations that have taken effect, in the order of the log. The Redis port makes Pub/Sub messages and keyspace
-//! events of them. A node keeps a journal only while Redis clients subscribe, and the port is its only reader.
+//! The journal: the operations that have taken effect, in the order of the log. The node's Redis server turns them into Pub/Sub messages
+//! and keyspace events. A node keeps a journal only while Redis clients subscribe, and that server is its only reader.
 //!
-//! Each operation that has an effect is one *step*. A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels
-//! through the log. Steps of messages have their whole value, and steps of other keys only its first bytes. If the reader falls behind,
-//! the steps of other keys are dropped first, so that bulk writes do not push messages out.
+//! - A *step* is one operation that has had an effect.
+//! - A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log. Its step has the whole value;
+//!   other steps have only the first bytes.
+//! - A *note* passes the names of keyspace events through the log, which has operations but no Redis commands. For `HSET k f v`, say, the
+//!   log has only a write of `k`. So that batch begins with a no-op whose key says "operation 0 is an `hset`". That no-op is a note: a
+//!   check without a condition.
 //!
-//! Keyspace events are named after Redis commands, but the log has only the operations that those commands come to. So the Redis port
-//! begins the batch of a transaction with *notes*: checks without a condition, and so without an effect, whose keys hold the names of the
-//! events. A batch with notes has a step for every operation, also for those without an effect.
+//! If the reader falls behind, the steps of other keys are dropped before messages, so that bulk writes do not push messages out.
 //!
 //! Watches (`history.rs`) would not do: they merge the operations of a batch on one key, and treat all keys alike.
 
@@ -51,8 +52,7 @@ pub struct Step {
 pub enum StepKind {
     /// A note: a check without a condition, at the start of its batch.
     Note,
-    /// Nothing has changed. Only batches with a note have such steps, so that the note can name each
-    /// operation by its position.
+    /// An operation without an effect. Only a batch with a note has such steps, since the note names operations by their positions.
     Nothing,
     /// The key was set.
     Set {
@@ -114,9 +114,9 @@ impl Journal {
         Journal { scope, page: JournalPage::default(), bytes: 0, max_bytes, last_index }
     }
 
-    /// Moves the journal to the index of the state. If the state has jumped there, as by a snapshot or a reset, the
-    /// steps between are marked as lost.
-    pub(crate) fn skip_to(&mut self, index: Index) {
+    /// Moves the journal to the index of the state, and marks the steps between as lost. It does nothing unless the state has jumped, as
+    /// by a snapshot or a reset.
+    pub(crate) fn mark_gap_up_to(&mut self, index: Index) {
         if self.last_index != index {
             // A reset moves the index back.
             let lost_up_to = index.max(self.last_index).0;
@@ -128,12 +128,13 @@ impl Journal {
 
     /// Adds the steps of an entry that was just applied. `operations` are those of its batch.
     pub(crate) fn record(&mut self, index: Index, operations: Option<&Operations>, outcome: &Applied) {
-        self.skip_to(Index(index.0 - 1));
+        self.mark_gap_up_to(Index(index.0 - 1));
         self.last_index = index;
         match (outcome, operations) {
             (Applied::Batch { decision: Decision::First(result), updates, .. }, Some(operations)) => {
                 self.record_batch_result(operations, result, updates);
             }
+            // A single command, outside any batch.
             (Applied::Write { update: Some(update), .. }, _) => self.record_update(update),
             (Applied::Expired { updates }, _) => {
                 for update in updates {
@@ -149,8 +150,8 @@ impl Journal {
 
     /// Adds the steps of a batch, unless it is a retry of an earlier entry.
     fn record_batch_result(&mut self, operations: &Operations, result: &WriteResult, updates: &[Update]) {
-        // `Decision::First` rules out only the retries of a node. A remote client may retry through another node, for which the write is
-        // new. That entry changes nothing, and has the result of the first attempt, with its earlier revision.
+        // A remote client may repeat a write through another node, so one write can be in two entries. The second changes nothing, and
+        // has the result of the first, whose revision is not the index of this entry.
         let last_index = self.last_index;
         let is_first_attempt = |revision: u64| revision == last_index.0;
         match result {
@@ -161,6 +162,7 @@ impl Journal {
                     self.record_batch(operations, &result.results, updates);
                 }
             }
+            // The short form of the result of a batch with one `Set`.
             WriteResult::OneSet(revision) if is_first_attempt(*revision) => {
                 self.record_batch(operations, &[OpResult::Set], &[]);
             }
@@ -190,8 +192,8 @@ impl Journal {
             };
             self.push(&op.key, if let Action::Set(value, _) = &op.action { value } else { &[] }, kind);
         }
-        // The revocation of a lease deletes keys that no operation names. Such a batch deletes no other key, so no deletion is
-        // recorded twice.
+        // The revocation of a lease deletes keys that no operation names, so their steps come from the updates. Programs cannot put a
+        // revocation into a batch, and the batches of nodes delete no other key, so no deletion is recorded twice.
         if has_revoked {
             for update in updates.iter().filter(|update| update.value.is_none()) {
                 self.record_update(update);
@@ -203,7 +205,7 @@ impl Journal {
         let kind = match update.cause {
             Cause::Deleted => StepKind::Deleted,
             Cause::Expired => StepKind::Expired,
-            // `Added` and `Expiry` occur only in batches, whose steps `record_batch` makes.
+            // `Added`, `Expiry` and times to live occur only in batches, whose steps `record_batch` makes.
             Cause::Set | Cause::Added | Cause::Expiry => StepKind::Set { expires: false },
         };
         self.push(&update.key, update.value.as_deref().unwrap_or_default(), kind);
@@ -296,7 +298,7 @@ mod tests {
             (page.steps.len(), page.steps[0].value.len(), page.messages_lost_up_to, page.others_lost_up_to),
             (1, 1000, 0, 4)
         );
-        both.1.skip_to(Index(9));
+        both.1.mark_gap_up_to(Index(9));
         assert_eq!(both.1.take().map(|page| page.messages_lost_up_to), Some(9));
     }
 }

@@ -44,7 +44,7 @@ impl Common {
         // Of two configurations, the one with the later term is newer, as for logs.
         let recency = |entry: EntryId| (entry.term, entry.index);
         let committed = self.possible_configurations().next().map(Configuration::entry).unwrap_or_default();
-        self.possible_configurations().any(|members| members.counts(from, incarnation))
+        self.possible_configurations().any(|members| members.is_admitted_voter(from, incarnation))
             || (recency(sender_configuration) > recency(committed) && !self.has_living_leader())
     }
 }

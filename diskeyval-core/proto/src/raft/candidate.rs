@@ -110,7 +110,7 @@ impl Candidate {
         mutate!(is_current, CountsGrantsOfOtherTerms => pre == self.pre);
         let understands = *from == common.id || common.peer_understands_log(from);
         mutate!(understands, OldPeersElect => true);
-        if !is_current || !understands || !common.electorate().counts(from, incarnation) {
+        if !is_current || !understands || !common.electorate().is_admitted_voter(from, incarnation) {
             return None;
         }
         let on_victory = if self.pre { Transition::Campaign(false) } else { Transition::Lead };

@@ -1,12 +1,12 @@
 //! Commit messages: they send the commit index to a follower when no entries follow that would carry it.
 //!
 //! Appends and heartbeats carry the commit index, too. So a commit message is postponed by [`COMMIT_DELAY`], in case entries
-//! follow soon. It goes at once if the follower *waits* for it, which is the case if:
+//! follow soon. It goes at once if the follower *waits* for it:
 //!
-//! 1. It has not been told of the commit of a write that it has forwarded.
-//! 2. It has asked for a read.
-//! 3. It has not been told of the commit of an entry that changes members or sessions, or begins a term.
-//! 4. Programs of the follower watch for changes. A follower with an older protocol version cannot report that,
+//! 1. The commit covers a write that the follower has forwarded, so a caller there waits for the result.
+//! 2. The follower has asked for a read.
+//! 3. The commit covers an entry that changes members or sessions, or begins a term.
+//! 4. The application on the follower watches for changes. A follower with an older protocol version cannot report that,
 //!    so it is assumed to watch.
 //!
 //! A follower for which entries are held (`pacing.rs`) needs no commit message unless it waits, since those
@@ -48,7 +48,7 @@ pub(super) struct CommitMessages {
 impl Common {
     /// Sets what is known about the watches of a peer whose link is about to come up. A newer peer reports
     /// its watches at once; an older one is assumed to have some.
-    pub(super) fn assume_watching(&mut self, peer: &NodeId, version: u16) {
+    pub(super) fn init_peer_watching(&mut self, peer: &NodeId, version: u16) {
         if version < WATCH_REPORT_VERSION {
             self.peers.watching.insert(peer.clone());
         } else {
@@ -67,10 +67,11 @@ impl Leader {
         };
         let mut is_postponed = false;
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
-            is_postponed |= turn.send_or_postpone_empty_append(common, peer, &mut follower.progress)
-                == Sending::Postponed;
-            is_postponed |= turn.send_or_postpone_commit_message(common, peer, &mut follower.progress)
-                == Sending::Postponed;
+            let progress = &mut follower.progress;
+            // An empty append raises `sent_commit`, so at most one of the two messages is sent.
+            let append = turn.send_or_postpone_empty_append(common, peer, progress);
+            let message = turn.send_or_postpone_commit_message(common, peer, progress);
+            is_postponed |= append == Sending::Postponed || message == Sending::Postponed;
         }
         let due_at = self.commit_messages.due_at.unwrap_or(common.now + COMMIT_DELAY);
         mutate!(is_postponed, PostponedCommitForgotten => false);
@@ -109,7 +110,7 @@ impl CommitTurn<'_> {
         {
             return Sending::Done;
         }
-        // Rule 2 looks at `answers.reads`, which is emptied in each turn. So record the wait in `awaited`, for later turns.
+        // A read counts as waiting only in the turn that answers it, but this append may be postponed. So remember the wait.
         progress.awaited = progress.awaited.max(common.commit);
         let prev = progress.prev_for_empty_append(common, peer);
         mutate!(prev, SlowFollowerWaits => None);
@@ -151,20 +152,20 @@ impl CommitTurn<'_> {
 }
 
 impl Progress {
-    /// Returns `true` if this follower has neither acknowledged an entry, nor been told that the entry is committed.
+    /// Returns `true` if this follower has neither acknowledged `index`, nor been told that `index` is committed.
     #[inline(always)]
     fn needs_empty_append_for(&self, index: Index) -> bool {
         index > self.matched.max(self.sent_commit)
     }
 
-    /// Returns the `prev` of an empty append, if this follower waits and needs one: the last committed entry that was sent to it.
+    /// Returns the `prev` of an empty append: the last committed entry that was sent to this follower. Returns `None` if such an
+    /// append would tell it nothing new.
     fn prev_for_empty_append(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
         let Replication::Stream { next, .. } = self.replication else { return None };
+        // Only an entry that was sent can be `prev`, and that may be below the commit index.
         let index = common.commit.min(Index(next.0 - 1));
-        // `send_or_postpone_empty_append` records each reason to wait in `awaited`.
-        let is_waiting = self.awaited > self.sent_commit;
         // A follower with a full disk has rejected the entry.
-        if !is_waiting || !self.needs_empty_append_for(index) || common.peers.full.contains(peer) {
+        if !self.needs_empty_append_for(index) || common.peers.full.contains(peer) {
             return None;
         }
         let term = common.log.term(index)?;
@@ -194,13 +195,14 @@ impl Raft {
         let leader = if let Role::Leader(leader) = &self.role { Some(leader) } else { None };
         let followers = leader.into_iter().flat_map(|leader| leader.followers());
         followers.filter(|(_, follower)| follower.linked).map(|(peer, Follower { progress, .. })| {
-            let is_owed = !progress.is_held(self.common.now);
-            let owed = if is_owed { progress.matched.min(self.common.commit) } else { progress.sent_commit };
-            (
-                peer,
-                progress.sent_commit,
-                progress.prev_for_empty_append(&self.common, peer).map_or(owed, |entry| entry.index),
-            )
+            let common = &self.common;
+            let is_waiting = progress.awaited > progress.sent_commit;
+            let owed = match progress.prev_for_empty_append(common, peer) {
+                Some(prev) if is_waiting => prev.index,
+                _ if progress.is_held(common.now) => progress.sent_commit,
+                _ => progress.matched.min(common.commit),
+            };
+            (peer, progress.sent_commit, owed)
         })
     }
 

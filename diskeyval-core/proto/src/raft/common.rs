@@ -400,7 +400,7 @@ impl Common {
         debug_assert!(base <= self.commit, "only committed entries are compacted");
     }
 
-    /// Replaces the log by a snapshot, and acknowledges its last entry. The snapshot is durable, and newer than our commit index.
+    /// Replaces the log by a snapshot, and acknowledges its last entry. The snapshot must be durable, and newer than our commit index.
     pub(super) fn install(&mut self, base: Base) {
         let last = base.last;
         let is_newer = last.index > self.commit;

@@ -78,7 +78,7 @@ impl Common {
     fn compute_own_role(&self) -> OwnRole {
         let configuration = self.configuration();
         OwnRole {
-            is_voter: configuration.counts(&self.id, self.incarnation),
+            is_voter: configuration.is_admitted_voter(&self.id, self.incarnation),
             is_alone: configuration.is_majority(|id| *id == self.id),
         }
     }

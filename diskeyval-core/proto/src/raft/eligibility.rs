@@ -16,7 +16,8 @@ impl Common {
         {
             return true;
         }
-        let is_voter = configuration.counts(&self.id, self.incarnation) || self.may_still_be_needed();
+        let is_voter =
+            configuration.is_admitted_voter(&self.id, self.incarnation) || self.may_still_be_needed();
         is_voter && self.may_vote_by_name()
     }
 
@@ -29,7 +30,7 @@ impl Common {
         let is_removed = members.seat(&self.id).is_none();
         is_removed
             && entry.index > self.commit
-            && Configuration::Seats(*previous_entry, previous).counts(&self.id, self.incarnation)
+            && Configuration::Seats(*previous_entry, previous).is_admitted_voter(&self.id, self.incarnation)
     }
 
     /// Returns `true` if this node may vote. As long as the log is empty, members count by their node id

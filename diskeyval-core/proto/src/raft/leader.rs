@@ -22,7 +22,7 @@ use crate::raft::commit_message::CommitMessages;
 use crate::raft::common::Common;
 use crate::raft::lease::Lease;
 use crate::raft::message::{DurableMessage, Heartbeat, LeaderMessage};
-use crate::raft::narrow_links::RECEIVING;
+use crate::raft::narrow_links::RECEIVING_PSEUDO_ROUND;
 use crate::raft::pacing::Pacing;
 use crate::raft::progress::{Progress, Replication};
 use crate::raft::quorum::{nearly_reached, reached};
@@ -83,12 +83,12 @@ pub(super) struct Leader {
     /// The last time that a follower stored something new, or that nothing was left to commit. A leader
     /// without progress steps down (`room.rs`).
     pub(super) last_progress_at: Instant,
-    /// Followers that lost entries they had acknowledged. These incarnations no longer count in this term.
+    /// Followers that lost entries they had acknowledged. They no longer count in this term, unless a new process
+    /// of the member holds those entries after all (`on_peer_restarted`). The `Progress` keeps the acknowledged index for that.
     pub(super) followers_with_losses: SmallMap<NodeId, Progress>,
 }
 
-/// A linked or formerly linked process of a member: its admitted incarnation, or another one that waits for
-/// admission.
+/// The leader's record of one incarnation of a member, admitted or not.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Follower {
     /// Whether the link is up. The progress outlasts the link.
@@ -169,9 +169,11 @@ impl Leader {
         );
     }
 
-    /// Starts replication to a peer. It probably holds everything before the first entry of this term, so
-    /// replication starts with that entry, or at the end of the log if the cluster may have observers (non-members
-    /// that follow the log).
+    /// Starts replication to a peer.
+    ///
+    /// The first probe is at this term's first entry, since the peer probably holds everything before it. If the
+    /// cluster may have observers (non-members that follow the log), the peer may hold more, and the first probe is
+    /// at the last entry.
     ///
     /// Does nothing for a node that is no member, has lost entries, or runs a release that cannot read this log.
     pub(super) fn link_up(&mut self, common: &Common, peer: &NodeId, incarnation: Incarnation) {
@@ -305,7 +307,7 @@ impl Leader {
         self.followers
             .iter()
             .map(|(id, follower)| (id, &follower.progress))
-            .filter(move |(id, progress)| configuration.counts(id, progress.incarnation))
+            .filter(move |(id, progress)| configuration.is_admitted_voter(id, progress.incarnation))
     }
 
     /// Does the work of one heartbeat interval: measures lag, advances the comparison of state hashes, retries
@@ -327,21 +329,21 @@ impl Leader {
         self.permit_damaged_members_to_reset(common);
     }
 
-    /// Handles the appends that are *overdue*: unanswered for an election timeout.
+    /// Sends the appends again that are *overdue*: unanswered for an election timeout.
     ///
-    /// An overdue append may still be on its way, and sending it again would only fill the link. But links deliver
-    /// in order: if a follower confirms a round that was sent after the append, it has received the append and
-    /// dropped it. Only then is the append sent again.
+    /// On a slow link an overdue append may still be on its way, and a second one would only add to the queue. So
+    /// the leader first waits until the follower confirms a round that was sent after the append. Links deliver in
+    /// order, so the append has arrived by then.
     ///
-    /// Each append remembers the last round that was sent before it. Returns the highest such round of the appends that
-    /// are still overdue, so that the next heartbeat can carry a later one.
+    /// Returns the round that the next heartbeat must exceed to be such a test, if any append needs one.
     fn retry_overdue_appends(&mut self, common: &Common) -> Option<u64> {
         let overdue_cutoff = common.now - common.settings.election_timeout;
         let mut overdue_round = None;
         for follower in self.followers.values_mut() {
             follower.progress.retry_overdue(overdue_cutoff);
             if follower.linked {
-                overdue_round = overdue_round.max(follower.progress.overdue(overdue_cutoff));
+                overdue_round =
+                    overdue_round.max(follower.progress.round_before_overdue_append(overdue_cutoff));
             }
         }
         overdue_round
@@ -350,7 +352,7 @@ impl Leader {
     /// Returns the round that a periodic heartbeat carries. Zero means that nothing waits for a confirmation.
     fn heartbeat_round(&self, common: &mut Common, overdue_round: Option<u64>) -> u64 {
         if let Some(read_round) = self.rounds.current() {
-            // Reads go first. An overdue append waits for the round after this one, if need be.
+            // Reads go first. If this round was sent before an overdue append, a later heartbeat tests that append.
             return read_round;
         }
         if self.lease.is_enabled() {
@@ -414,7 +416,7 @@ impl Leader {
 
     /// Returns `true` if the log has an entry after the genesis, and this leader is still a voter.
     pub(super) fn may_append(&self, common: &Common) -> bool {
-        // Nothing else is appended until the leader has followed the committed genesis with an entry of its own.
+        // The first entry after the genesis comes from `bootstrap_or_change_members`. Until then, nothing else is appended.
         common.log.has_non_genesis_entry() && common.is_voter()
     }
 
@@ -482,10 +484,11 @@ impl Leader {
             return Ok(());
         }
         // During a snapshot transfer, the silence of a voter raises the election timeout (`patience.rs`, rule 3).
-        if common.expects_snapshot_transfer() && common.configuration().counts(from, incarnation) {
+        if common.expects_snapshot_transfer() && common.configuration().is_admitted_voter(from, incarnation) {
             common.record_silence(progress.last_contact);
         }
         progress.last_contact = Some(common.now);
+        // `narrow_links.rs` also counts forwarded writes as contact, and has to tell the two apart.
         progress.last_contact_was_forwarded_write = false;
         match *message {
             DurableMessage::Appended { matched, .. } => {
@@ -498,7 +501,7 @@ impl Leader {
                     self.last_progress_at = common.now;
                 }
             }
-            // Replies arrive in order, so this is no outdated rejection: the follower lacks an entry that it has
+            // No acknowledgement overtakes an earlier rejection, so this one is not outdated: the follower lacks an entry that it has
             // acknowledged before.
             DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let matched = progress.matched;
@@ -521,7 +524,7 @@ impl Leader {
             }
             // Not a round: a long message is still arriving at the follower (`narrow_links.rs`). That is progress,
             // unless its disk is full.
-            DurableMessage::Confirmed { round: RECEIVING, .. } => {
+            DurableMessage::Confirmed { round: RECEIVING_PSEUDO_ROUND, .. } => {
                 if !common.peers.full.contains(from) {
                     self.last_progress_at = common.now;
                     progress.receiving_reports = progress.receiving_reports.wrapping_add(1);
@@ -565,7 +568,7 @@ impl Leader {
         at: Index,
         hash: u128,
     ) {
-        if !common.configuration().counts(from, incarnation) {
+        if !common.configuration().is_admitted_voter(from, incarnation) {
             return;
         }
         common.metrics.hashes_compared += 1;
@@ -662,11 +665,11 @@ fn new_genesis(common: &mut Common) -> Genesis {
     let cluster = ClusterId(common.prng.next_u128());
     let configuration = common.configuration();
     let seat = |id: &NodeId| {
-        let bound =
+        let incarnation =
             if *id == common.id { Some(common.incarnation) } else { common.peers.links.get(id).copied() };
         let listed = common.known.listed.iter().find(|(listed, _)| listed == id).map(|(_, address)| address);
         let address = common.known.announced.get(id).or(listed).cloned();
-        Seat { id: id.clone(), bound, address }
+        Seat { id: id.clone(), bound: incarnation, address }
     };
     let members = Membership::of(configuration.names().map(seat).collect());
     Genesis { cluster, storage: common.storage(), members }

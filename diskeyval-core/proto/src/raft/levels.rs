@@ -118,7 +118,7 @@ impl Raft {
     /// Records the protocol version of a peer. Its link is about to come up.
     pub(crate) fn set_peer_version(&mut self, peer: &NodeId, version: u16) {
         self.common.peers.versions.insert(peer.clone(), version);
-        self.common.assume_watching(peer, version);
+        self.common.init_peer_watching(peer, version);
     }
 
     /// Checks whether this leader may append an entry of a level.

@@ -236,7 +236,7 @@ impl Raft {
         self.common.set_peer_incarnation(peer, incarnation);
         self.common.peers.without_lease_reads.remove(peer);
         // The first report of a snapshot transfer comes seconds after the link to its receiver.
-        if self.configuration().has_learners() && !self.configuration().counts(peer, incarnation) {
+        if self.configuration().has_learners() && !self.configuration().is_admitted_voter(peer, incarnation) {
             self.expect_snapshot_transfer();
         }
         match &mut self.role {

@@ -2,7 +2,7 @@
 //!
 //! Heartbeats and their answers wait for the bytes that were sent before them, and one entry can take longer than an election timeout.
 //!
-//! 1. A part of a message of the leader counts as contact. The follower reports that with the round [`RECEIVING`].
+//! 1. A part of a message of the leader counts as contact. The follower reports that with the round [`RECEIVING_PSEUDO_ROUND`].
 //! 2. The writes that a follower forwards count as contact, whole or in part.
 //!
 //! Contact only prevents elections. Reads and leases rely on the rounds that the leader has asked for, and on nothing else.
@@ -13,7 +13,7 @@ use crate::mutants::mutate;
 use crate::types::{Instant, NodeId};
 
 /// No leader asks for this round, so a leader of any release takes its confirmation for contact alone.
-pub(super) const RECEIVING: u64 = u64::MAX;
+pub(super) const RECEIVING_PSEUDO_ROUND: u64 = u64::MAX;
 
 impl Raft {
     /// Counts bytes from a peer as contact, since they may delay its heartbeats or answers.
@@ -33,7 +33,11 @@ impl Raft {
                 common.reset_election_timer();
                 common.send_durable_message(
                     from,
-                    DurableMessage::Confirmed { term: common.term, round: RECEIVING, compared: None },
+                    DurableMessage::Confirmed {
+                        term: common.term,
+                        round: RECEIVING_PSEUDO_ROUND,
+                        compared: None,
+                    },
                 );
             }
             Role::Leader(leader) => {

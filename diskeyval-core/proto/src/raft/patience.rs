@@ -36,7 +36,7 @@ const MAX_TIMEOUTS: u32 = 8;
 /// The time without a new longest delay after which the patience is halved.
 const HALF_LIFE: Duration = Duration::from_secs(30);
 
-/// Election timeouts until a snapshot transfer without reports counts as ended. Until then, silences count as
+/// A snapshot transfer counts as ended after this many election timeouts without a report. Until then, silences count as
 /// delays (rule 3).
 const SNAPSHOT_TRANSFER_TIMEOUTS: u32 = 30;
 

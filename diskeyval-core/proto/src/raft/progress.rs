@@ -184,7 +184,7 @@ impl Progress {
     /// Returns the round that preceded the oldest unanswered append, if that append was sent by `overdue_cutoff`. On
     /// a slow link the append may still be in transit; the confirmation of a later round shows that it has
     /// arrived.
-    pub(crate) fn overdue(&self, overdue_cutoff: Instant) -> Option<u64> {
+    pub(crate) fn round_before_overdue_append(&self, overdue_cutoff: Instant) -> Option<u64> {
         let first = match &self.replication {
             Replication::Probe { asked, .. } => asked.map(|asked| asked.sent),
             Replication::Stream { in_flight, .. } => in_flight.front().map(|first| first.sent),
@@ -196,7 +196,8 @@ impl Progress {
     /// Sends an overdue append again if the follower has received it without effect: it did not accept this
     /// leader yet (see `Common::accepts_from`), or its disk was full.
     pub(crate) fn retry_overdue(&mut self, overdue_cutoff: Instant) {
-        if self.overdue(overdue_cutoff).is_some_and(|round| self.confirmed_round > round) {
+        if self.round_before_overdue_append(overdue_cutoff).is_some_and(|round| self.confirmed_round > round)
+        {
             let next = match self.replication {
                 Replication::Probe { next, .. } => next,
                 _ => self.matched.next(),

@@ -40,7 +40,7 @@ impl Leader {
     /// Stops replication to a damaged member. It may have lost what it had acknowledged.
     fn stop_replicating_to(&mut self, common: &Common, peer: &NodeId) {
         let Some(previous) = self.remove_follower(peer) else { return };
-        if common.configuration().counts(peer, previous.progress.incarnation) {
+        if common.configuration().is_admitted_voter(peer, previous.progress.incarnation) {
             let last_contact = previous.progress.last_contact.unwrap_or(self.elected_at);
             self.old_incarnation_contact.insert(peer.clone(), last_contact);
         }
@@ -75,7 +75,8 @@ impl Leader {
             _ if id == member => false,
             _ if *id == common.id => self.own_matched >= common.commit,
             Some(Follower { linked: true, progress }) => {
-                progress.matched >= common.commit && common.configuration().counts(id, progress.incarnation)
+                progress.matched >= common.commit
+                    && common.configuration().is_admitted_voter(id, progress.incarnation)
             }
             Some(_) | None => false,
         };

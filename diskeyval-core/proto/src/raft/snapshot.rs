@@ -97,7 +97,7 @@ impl Raft {
         let configuration = self.configuration();
         let is_in_transfer = move |(id, progress): &(&NodeId, &Progress)| {
             matches!(progress.replication, Replication::Snapshot { .. })
-                || (!configuration.counts(id, progress.incarnation)
+                || (!configuration.is_admitted_voter(id, progress.incarnation)
                     && progress.matched < configuration.entry().index)
         };
         self.followers().filter(is_in_transfer).map(|(id, progress)| {

@@ -177,7 +177,7 @@ impl Leader {
         }
         match self.follower(to).filter(|follower| follower.linked) {
             None => Err(TransferError::Unlinked(to.clone())),
-            Some(follower) if !configuration.counts(to, follower.progress.incarnation) => {
+            Some(follower) if !configuration.is_admitted_voter(to, follower.progress.incarnation) => {
                 Err(TransferError::Seatless(to.clone()))
             }
             Some(_) => Ok(()),

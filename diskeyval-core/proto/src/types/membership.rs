@@ -215,7 +215,7 @@ impl<'c> Configuration<'c> {
     }
 
     /// Returns `true` if votes and acknowledgements of this incarnation count.
-    pub(crate) fn counts(self, id: &NodeId, incarnation: Incarnation) -> bool {
+    pub(crate) fn is_admitted_voter(self, id: &NodeId, incarnation: Incarnation) -> bool {
         self.voter_sets().any(|set| set.counts(id, incarnation))
     }
 
@@ -283,10 +283,16 @@ mod tests {
     fn only_the_admitted_incarnation_counts() {
         let members = seats(&[("a", Some(1)), ("b", None)]);
         let configuration = Configuration::Seats(EntryId::new(1, 1), &members);
-        assert!(configuration.counts(&id("a"), Incarnation(1)));
-        assert!(!configuration.counts(&id("a"), Incarnation(2)), "another life under the same name");
-        assert!(!configuration.counts(&id("b"), Incarnation(1)), "nothing counts for an empty seat");
-        assert!(!configuration.counts(&id("c"), Incarnation(1)), "not a member");
+        assert!(configuration.is_admitted_voter(&id("a"), Incarnation(1)));
+        assert!(
+            !configuration.is_admitted_voter(&id("a"), Incarnation(2)),
+            "another life under the same name"
+        );
+        assert!(
+            !configuration.is_admitted_voter(&id("b"), Incarnation(1)),
+            "nothing counts for an empty seat"
+        );
+        assert!(!configuration.is_admitted_voter(&id("c"), Incarnation(1)), "not a member");
         assert!(configuration.has_member(&id("b")) && !configuration.has_member(&id("c")));
     }
 

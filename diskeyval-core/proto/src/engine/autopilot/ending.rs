@@ -93,7 +93,7 @@ impl Autopilot {
     /// Returns `true` if this node is a voter that ends, and has to know whether a replica waits.
     pub(super) fn looks_for_successor(&self, node: Facts<'_>) -> bool {
         node.phase.handover().is_some()
-            && node.raft.configuration().counts(&node.own.id, node.own.incarnation)
+            && node.raft.configuration().is_admitted_voter(&node.own.id, node.own.incarnation)
             && !self.has_successor_among_learners(node)
     }
 
@@ -161,7 +161,8 @@ impl Autopilot {
         let Some(members) = node.members() else { return false };
         let configuration = node.raft.configuration();
         let is_being_replaced = node.raft.may_still_be_needed();
-        let is_voter = is_being_replaced || configuration.counts(&node.own.id, node.own.incarnation);
+        let is_voter =
+            is_being_replaced || configuration.is_admitted_voter(&node.own.id, node.own.incarnation);
         if !is_temporary(node) || !is_voter {
             return false;
         }

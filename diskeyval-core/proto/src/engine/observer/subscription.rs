@@ -96,7 +96,7 @@ pub(super) struct Subscriber<'e> {
     pub(super) requests: &'e mut PendingRequests,
     /// The last applied entry.
     pub(super) applied: Index,
-    /// A snapshot is being written, so entries have to wait.
+    /// A snapshot is being installed, so entries have to wait.
     pub(super) is_installing: bool,
     /// The maximum size of the backlog, in bytes.
     pub(super) backlog_limit: usize,
@@ -289,7 +289,7 @@ impl Subscription {
         }
         match self.backlog.store(node.raft) {
             Ok(()) => Ok(()),
-            // The entry neither matches our last entry, nor follows the commit index.
+            // The first entry of the feed neither matches our last entry, nor follows the commit index.
             Err(Gap) => Err(self.distrust_log_tail()),
         }
     }

@@ -212,7 +212,7 @@ impl SlowLeaders {
         // Measure only if this node could lead, and the others form a majority without the leader.
         let configuration = node.raft.configuration();
         let could_lead =
-            configuration.counts(own_id, node.own.incarnation) && !node.raft.is_disk_full(own_id);
+            configuration.is_admitted_voter(own_id, node.own.incarnation) && !node.raft.is_disk_full(own_id);
         let has_majority_without_leader = configuration.is_majority(|id| *id != leader);
         if !could_lead || !has_majority_without_leader {
             self.round_trips.forget_leader();
@@ -284,7 +284,7 @@ impl SlowLeaders {
 
         // A member that does not vote assumes the second excuse (rule 4).
         let assumes_snapshot_transfer =
-            !node.raft.is_leader() && !configuration.counts(&node.own.id, node.own.incarnation);
+            !node.raft.is_leader() && !configuration.is_admitted_voter(&node.own.id, node.own.incarnation);
         mutate!(assumes_snapshot_transfer, LearnerBreaksOffItsCopy => false);
         if assumes_snapshot_transfer && !calls_fail {
             return;

@@ -3,25 +3,21 @@
 //! 1. Each member has a quota of its own, and reports it to the others (`quota/reports.rs`). The smallest one is the quota of the cluster.
 //! 2. The leader refuses writes that would exceed the quota of the cluster (`quota/admission.rs`).
 //! 3. A node that is short of memory *lowers* its quota for a while (`memory.rs`).
-//! 4. A node without a configured quota has a default of a quarter of its memory. If its stored data does not fit that at the start, for
-//!    example after an upgrade from a release without quotas, it takes a higher quota: what log and buffers leave (at least 3/8 of the
-//!    memory), or else 7/8 of the memory. `Limits::default_quotas` computes the three.
+//! 4. A node without a configured quota derives one from its memory, at its start (`quota/choice.rs`).
 
 mod admission;
+mod choice;
 mod reports;
 
-use crate::io::Event;
-use crate::kv::Machine;
 use crate::raft::Raft;
 use crate::small::SmallMap;
 use crate::transport::Transport;
-use crate::types::{EntryId, Incarnation, Instant, Level, Limits, NodeId};
+use crate::types::{EntryId, Instant, Limits, NodeId};
 pub(in crate::engine) use admission::OverQuota;
-use admission::with_reserve;
 use reports::Reported;
 
-/// A node never lowers its quota below 5/8 of the normal value. Its quota limits the whole cluster, so one starved member must not take
-/// all room away: half of the quota stays, and an eighth for writes in progress.
+/// A node never lowers its quota below 5/8 of the normal value: half for stored data, plus an eighth for writes in progress. Its quota
+/// limits the whole cluster, so one starved member must not take all room away.
 const MIN_LOWERED_EIGHTHS: usize = 5;
 
 /// The quotas that a node knows: its own, those of its peers, and that of the cluster.
@@ -37,7 +33,8 @@ pub(in crate::engine) struct Quota {
     peers: SmallMap<NodeId, Reported>,
     /// The quota of the cluster, which is the smallest quota of any member, and that member.
     smallest: Option<(usize, NodeId)>,
-    /// The membership entry for which `smallest` was computed. `None`: it has to be computed again.
+    /// The membership entry for which `smallest` is valid. `None` makes the next `refresh` compute it again: after a change of
+    /// any quota, and while a report may expire.
     computed_for: Option<EntryId>,
 }
 
@@ -45,7 +42,7 @@ pub(in crate::engine) struct Quota {
 enum OwnQuota {
     /// The state of this node may have any size.
     None,
-    /// The default quota and the two higher ones (rule 4). The choice among them waits until the node has its data.
+    /// The node has not read its data yet. These are the candidates, the smallest first (`choice.rs`).
     Undecided([usize; 3]),
     /// The configured or chosen quota.
     Fixed(usize),
@@ -97,36 +94,6 @@ impl Quota {
         self.smallest.as_ref().map(|(quota, _)| *quota)
     }
 
-    /// Returns `true` until this member has chosen its quota.
-    pub(in crate::engine) fn is_undecided(&self) -> bool {
-        matches!(self.normal, OwnQuota::Undecided(_))
-    }
-
-    /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members
-    /// (rule 4). Returns an event if the quota is above the default.
-    #[cold]
-    pub(in crate::engine) fn choose(
-        &mut self,
-        incarnation: Incarnation,
-        raft: &Raft,
-        kv: &Machine,
-        transport: &mut Transport,
-    ) -> Option<Event> {
-        let OwnQuota::Undecided(quotas @ [default, .., highest]) = self.normal else { return None };
-        // The stored data is complete once the entries that were read at the start are applied.
-        let is_replaying = kv.applied() < raft.last_restored().min(raft.log().last().index);
-        if is_replaying {
-            return None;
-        }
-        let used = kv.bytes();
-        let quota =
-            quotas.into_iter().find(|quota| holds_stored_data(*quota, kv, incarnation)).unwrap_or(highest);
-        self.normal = OwnQuota::Fixed(quota);
-        self.computed_for = None;
-        transport.send_to_all(|| self.report());
-        (quota > default).then_some(Event::QuotaRaised { used, default, quota })
-    }
-
     /// Recomputes the quota of the cluster if reports or members have changed.
     #[inline]
     pub(in crate::engine) fn refresh(
@@ -159,25 +126,4 @@ impl Quota {
         let has_expiring_report = self.peers.values().any(|reported| reported.expires_at.is_some());
         self.computed_for = (!has_expiring_report).then(|| members.entry());
     }
-}
-
-/// Returns `true` if a node that starts with this state can keep to a quota. Locks do not count, since they have room of their own.
-fn holds_stored_data(quota: usize, kv: &Machine, incarnation: Incarnation) -> bool {
-    let bytes = kv.bytes().saturating_sub(kv.lock_bytes());
-    // A full store may have used the reserve above its quota (`admission.rs`). That must not raise the quota at each restart.
-    if bytes > with_reserve(quota) {
-        return false;
-    }
-    if !predates_quotas(incarnation) {
-        return true;
-    }
-    // This directory has never been under a quota. So keys and values above the quota mean that the quota is too small.
-    let bytes_of_keys_and_values = kv.pair_bytes().saturating_sub(kv.lock_bytes());
-    bytes_of_keys_and_values <= quota
-}
-
-/// Returns `true` if a release without quotas has created a directory. The incarnation, the id of the directory, records the feature level
-/// of that release, and quotas came with level 3.
-fn predates_quotas(incarnation: Incarnation) -> bool {
-    !incarnation.was_created_by_release_with(Level::Three)
 }

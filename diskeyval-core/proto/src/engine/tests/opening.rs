@@ -191,7 +191,8 @@ fn a_restarted_node_uses_the_members_in_its_log() {
     let configuration = engine.raft.configuration();
     assert_eq!(configuration.voter_sets().next().map(VoterSet::quorum), Some(2));
     assert!(
-        configuration.counts(&id("b"), Incarnation(2)) && !configuration.counts(&id("b"), Incarnation(3))
+        configuration.is_admitted_voter(&id("b"), Incarnation(2))
+            && !configuration.is_admitted_voter(&id("b"), Incarnation(3))
     );
     assert!(has_empty_seat(configuration, "c"));
     // The last membership in the log is in force, unless it was truncated.
@@ -200,13 +201,16 @@ fn a_restarted_node_uses_the_members_in_its_log() {
     kept.extend([noop(2, 1), entry(3, 1, Payload::Members(filled))]);
     let engine = open(&kept).expect("a log");
     assert!(engine.raft.is_bootstrapped());
-    assert!(engine.raft.configuration().counts(&id("c"), Incarnation(3)));
+    assert!(engine.raft.configuration().is_admitted_voter(&id("c"), Incarnation(3)));
     kept.push(truncate(2));
     let engine = open(&kept).expect("a log");
     assert!(engine.raft.is_bootstrapped() && has_empty_seat(engine.raft.configuration(), "c"));
     // Without a genesis, the initial members count by their node ids.
     let engine = open(&founding[..2]).expect("a ballot");
-    assert!(!engine.raft.is_bootstrapped() && engine.raft.configuration().counts(&id("b"), Incarnation(5)));
+    assert!(
+        !engine.raft.is_bootstrapped()
+            && engine.raft.configuration().is_admitted_voter(&id("b"), Incarnation(5))
+    );
 }
 
 /// A peer that does not learn of the cluster might bootstrap a second one.

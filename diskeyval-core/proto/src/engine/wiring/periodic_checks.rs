@@ -1,6 +1,6 @@
 //! The checks that let a cluster come into being, and keep its membership in order.
 //!
-//! With *fixed members*, the configuration lists the nodes, and they bootstrap the cluster together (`bootstrap.rs`). With *discovery*,
+//! With *fixed members*, the settings list the nodes, and they bootstrap the cluster together (`bootstrap.rs`). With *discovery*,
 //! nodes find each other through DNS, and the *autopilot* of each node bootstraps the cluster and manages its members.
 
 use crate::bootstrap::BootstrapStatus;

@@ -276,7 +276,7 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
         Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
     }
     let seated = || {
-        let is_voter = engine.raft.configuration().counts(&engine.own.id, engine.own.incarnation);
+        let is_voter = engine.raft.configuration().is_admitted_voter(&engine.own.id, engine.own.incarnation);
         if is_voter { Standing::Member } else { Standing::Learner }
     };
     if is_seated_candidate(engine) {

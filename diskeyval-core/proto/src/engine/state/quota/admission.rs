@@ -3,17 +3,9 @@
 //! Only the leader checks, before it appends a write, and it assumes that all entries before that write take effect. Applying an entry
 //! ignores quotas, so members with different quotas reach the same state.
 //!
-//! A full store must still be able to give its keys a time to live, which takes bytes, and to hand out *locks*, which are keys with a reserved prefix. So there is a
-//! *reserve* of an eighth above the quota. Even when the reserve is used up, locks are accepted while all locks total at most an eighth of
-//! the quota. So the state can reach one and a quarter times the quota.
-//!
-//! | A write that | is accepted |
-//! |---|---|
-//! | adds nothing | always |
-//! | adds keys, or makes values longer | if the state stays within the quota |
-//! | adds only times to live | if the state stays within quota and reserve |
-//! | adds only locks | if the state stays within quota and reserve, or all locks together stay within an eighth of the quota |
-//! | is any other batch that frees as much as it adds | if the state without its locks is within quota and reserve |
+//! A full store must still be able to clean itself up, and to hand out *locks*, which are keys with a reserved prefix. So some writes may
+//! use a [`reserve`] above the quota, and locks always have [`lock_room`]. With both, the state can reach one and a quarter times the
+//! quota. [`fits_near_quota`] has the rules.
 
 use super::Quota;
 use crate::kv::{Growth, Machine};
@@ -44,32 +36,43 @@ impl Quota {
     }
 }
 
-/// Returns a quota plus its reserve of an eighth.
-pub(super) fn with_reserve(quota: usize) -> usize {
-    quota.saturating_add(quota / 8)
+/// Returns the bytes above a quota that times to live, locks and balanced batches may use.
+pub(super) fn reserve(quota: usize) -> usize {
+    quota / 8
 }
 
-/// Returns `true` if the table above accepts a write. The entries before the write add at most `pending` bytes.
+/// Returns the bytes that all locks together may take, however much the other keys take.
+fn lock_room(quota: usize) -> usize {
+    quota / 8
+}
+
+/// Returns `true` if any rule accepts a write. The entries before the write add at most `pending` bytes.
 #[cold]
 fn fits_near_quota(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
     // The growth ignores deletions. `locks` is the part of `pairs` and `expiries` that belongs to locks.
     let Growth { pairs, expiries, locks } = kv.growth(content);
     let growth = pairs + expiries;
-    let expected = kv.bytes() + pending;
+    let bytes_before = kv.bytes() + pending;
+    let bytes_after = bytes_before + growth;
+    let with_reserve = quota.saturating_add(reserve(quota));
+
+    if growth == 0 || bytes_after <= quota {
+        return true;
+    }
+    // A time to live takes a few bytes now, and frees its key later.
     let adds_only_ttls = pairs == 0;
-    let limit = if adds_only_ttls { with_reserve(quota) } else { quota };
-    if growth == 0 || expected + growth <= limit {
+    if adds_only_ttls && bytes_after <= with_reserve {
         return true;
     }
     let adds_only_locks = locks == growth;
-    let fits_by_exception = if adds_only_locks {
-        expected + growth <= with_reserve(quota) || kv.lock_bytes() + pending + growth <= quota / 8
+    let fits = if adds_only_locks {
+        bytes_after <= with_reserve || kv.lock_bytes() + pending + growth <= lock_room(quota)
     } else {
-        // A balanced batch frees as much as it adds, so its growth does not count. Locks have their own eighth.
-        expected.saturating_sub(kv.lock_bytes()) <= with_reserve(quota) && kv.is_balanced(content)
+        // A balanced batch frees as much as it adds, so its growth does not count. Nor do the locks, which have room of their own.
+        bytes_before.saturating_sub(kv.lock_bytes()) <= with_reserve && kv.is_balanced(content)
     };
-    mutate!(fits_by_exception, NoReserve => false);
-    fits_by_exception
+    mutate!(fits, NoReserve => false);
+    fits
 }
 
 /// A write would take the state above the quota of a member.

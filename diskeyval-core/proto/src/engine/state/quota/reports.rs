@@ -1,6 +1,7 @@
 //! The reports by which members tell each other their quotas.
 //!
-//! 1. A node that has a quota reports it on each new link, and after each change.
+//! 1. A node that has a quota reports it on each new link, and after each change. Until it has chosen its quota, its
+//!    report names none.
 //! 2. A node remembers the quota of a peer that is down, since that peer has to hold the data when it returns. But it forgets a
 //!    temporary lowering when the link closes: a dead peer could never report the end of the lowering.
 //! 3. A report does not say whether it is lowered. So on a new link, a node reports its unlowered quota first, and the peer takes the
@@ -28,7 +29,7 @@ pub(super) struct Reported {
 }
 
 impl Reported {
-    /// Returns `true` if the peer has sent this report on a link that is still open.
+    /// Returns `true` if the peer has reported a quota on a link that is still open.
     fn is_from_present_link(&self) -> bool {
         self.unlowered_quota.is_some()
     }
@@ -40,7 +41,7 @@ impl Quota {
         self.peers.get(peer).map(|reported| reported.quota)
     }
 
-    /// Returns the size limit of a peer's log, for the error of a write that the peer has refused.
+    /// Returns the size limit of a peer's log, to name in the error when that peer refuses a write.
     pub(in crate::engine) fn log_bytes_of(&self, peer: &NodeId) -> Option<usize> {
         self.peers.get(peer).map(|reported| reported.log_bytes)
     }
