@@ -168,7 +168,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
         "what the host and the Redis server need",
     ),
     ("internal/", &["inspect", "kv", "testkit", "types"], "the same"),
-    ("lib.rs", &[], "the public API"),
+    ("lib.rs", &["offline"], "the public API, in which `offline` is called `storage`"),
 ];
 
 /// These may use everything: the engine connects all parts, and `inspect` reads all of them.

@@ -33,7 +33,7 @@ use crate::types::{
     Timer, is_successor,
 };
 pub(super) use feeds::Feeds;
-use subscription::{Subscriber, Subscription};
+use subscription::{NodeParts, Subscription};
 
 /// The ids of an observer's dials begin here. The transport uses the ids below.
 const FIRST_DIAL_ID: u64 = 1 << 63;
@@ -87,8 +87,8 @@ impl Observer {
     }
 
     /// Returns the active subscription, and the parts of the node that it uses.
-    fn subscription<'n>(&mut self, node: &'n mut Parts<'_>) -> Option<(&mut Subscription, Subscriber<'n>)> {
-        let subscriber = Subscriber {
+    fn subscription<'n>(&mut self, node: &'n mut Parts<'_>) -> Option<(&mut Subscription, NodeParts<'n>)> {
+        let subscriber = NodeParts {
             now: node.now,
             description: &node.own.description,
             raft: node.raft,

@@ -1,7 +1,7 @@
 //! The journal: the operations that have taken effect, in the order of the log. The node's Redis server turns them into Pub/Sub messages
 //! and keyspace events. A node keeps a journal only while Redis clients subscribe, and that server is its only reader.
 //!
-//! - A *step* is one operation that has had an effect.
+//! - A *step* is one operation that has had an effect. In a batch with a note, every operation is a step.
 //! - A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log. Its step has the whole value;
 //!   other steps have only the first bytes.
 //! - A *note* passes the names of keyspace events through the log, which has operations but no Redis commands. For `HSET k f v`, say, the
@@ -150,6 +150,7 @@ impl Journal {
 
     /// Adds the steps of a batch, unless it is a retry of an earlier entry.
     fn record_batch_result(&mut self, operations: &Operations, result: &WriteResult, updates: &[Update]) {
+        // `Decision::First` only means first within the session of one node.
         // A remote client may repeat a write through another node, so one write can be in two entries. The second changes nothing, and
         // has the result of the first, whose revision is not the index of this entry.
         let last_index = self.last_index;
@@ -205,7 +206,7 @@ impl Journal {
         let kind = match update.cause {
             Cause::Deleted => StepKind::Deleted,
             Cause::Expired => StepKind::Expired,
-            // `Added`, `Expiry` and times to live occur only in batches, whose steps `record_batch` makes.
+            // Only `Set` occurs here. `Added`, `Expiry` and times to live occur only in batches, whose steps `record_batch` makes.
             Cause::Set | Cause::Added | Cause::Expiry => StepKind::Set { expires: false },
         };
         self.push(&update.key, update.value.as_deref().unwrap_or_default(), kind);

@@ -3,9 +3,10 @@
 //! Appends and heartbeats carry the commit index, too. So a commit message is postponed by [`COMMIT_DELAY`], in case entries
 //! follow soon. It goes at once if the follower *waits* for it:
 //!
-//! 1. The commit covers a write that the follower has forwarded, so a caller there waits for the result.
+//! 1. The follower has forwarded a write, and has not yet been told that the write is committed.
 //! 2. The follower has asked for a read.
-//! 3. The commit covers an entry that changes members or sessions, or begins a term.
+//! 3. The log has an entry that changes members or sessions, or begins a term, and the follower has not yet been told
+//!    that this entry is committed.
 //! 4. The application on the follower watches for changes. A follower with an older protocol version cannot report that,
 //!    so it is assumed to watch.
 //!
@@ -30,7 +31,7 @@ use crate::raft::progress::{Progress, Replication};
 use crate::raft::{Raft, Role};
 use crate::types::{EntryId, Index, Instant, NodeId};
 
-/// The lowest protocol version with which a node reports that its programs watch for changes.
+/// The lowest protocol version with which a node reports that its application watches for changes.
 const WATCH_REPORT_VERSION: u16 = 3;
 
 /// The longest time for which a commit message is postponed.
@@ -227,7 +228,7 @@ impl Raft {
         }
     }
 
-    /// Records whether programs of a linked peer watch for changes.
+    /// Records whether the application on a linked peer watches for changes.
     pub(crate) fn set_peer_watching(&mut self, peer: &NodeId, is_watching: bool) {
         if is_watching && self.common.peers.links.contains_key(peer) {
             self.common.peers.watching.insert(peer.clone());

@@ -83,8 +83,9 @@ pub(super) struct Leader {
     /// The last time that a follower stored something new, or that nothing was left to commit. A leader
     /// without progress steps down (`room.rs`).
     pub(super) last_progress_at: Instant,
-    /// Followers that lost entries they had acknowledged. They no longer count in this term, unless a new process
-    /// of the member holds those entries after all (`on_peer_restarted`). The `Progress` keeps the acknowledged index for that.
+    /// Followers that lack entries they had acknowledged, each with the index that it had acknowledged. They no
+    /// longer count in this term. But the process that lacked the entries may have been a clone of the real
+    /// follower, so a new process of that member gets another chance (`on_peer_restarted`).
     pub(super) followers_with_losses: SmallMap<NodeId, Progress>,
 }
 
@@ -323,45 +324,41 @@ impl Leader {
             self.last_progress_at = common.now;
         }
         self.comparison.on_heartbeat(common.checkpoints.latest(), &common.id);
-        let overdue_round = self.retry_overdue_appends(common);
-        let round = self.heartbeat_round(common, overdue_round);
+        let overdue_cutoff = common.now - common.settings.election_timeout;
+        self.retry_overdue_appends(overdue_cutoff);
+        let round = self.heartbeat_round(common, overdue_cutoff);
         self.send_heartbeats(common, round);
         self.permit_damaged_members_to_reset(common);
     }
 
-    /// Sends the appends again that are *overdue*: unanswered for an election timeout.
+    /// Lets `replicate` send *overdue* appends again: those that are unanswered for an election timeout.
     ///
     /// On a slow link an overdue append may still be on its way, and a second one would only add to the queue. So
-    /// the leader first waits until the follower confirms a round that was sent after the append. Links deliver in
-    /// order, so the append has arrived by then.
-    ///
-    /// Returns the round that the next heartbeat must exceed to be such a test, if any append needs one.
-    fn retry_overdue_appends(&mut self, common: &Common) -> Option<u64> {
-        let overdue_cutoff = common.now - common.settings.election_timeout;
-        let mut overdue_round = None;
+    /// an append is sent again only once it is proved to have arrived. Links deliver in order, so the proof is the
+    /// confirmation of any round that was sent after the append.
+    fn retry_overdue_appends(&mut self, overdue_cutoff: Instant) {
         for follower in self.followers.values_mut() {
             follower.progress.retry_overdue(overdue_cutoff);
-            if follower.linked {
-                overdue_round =
-                    overdue_round.max(follower.progress.round_before_overdue_append(overdue_cutoff));
-            }
         }
-        overdue_round
     }
 
     /// Returns the round that a periodic heartbeat carries. Zero means that nothing waits for a confirmation.
-    fn heartbeat_round(&self, common: &mut Common, overdue_round: Option<u64>) -> u64 {
+    fn heartbeat_round(&self, common: &mut Common, overdue_cutoff: Instant) -> u64 {
         if let Some(read_round) = self.rounds.current() {
-            // Reads go first. If this round was sent before an overdue append, a later heartbeat tests that append.
+            // Reads go first. If this round is too old to prove that an overdue append has arrived, a later one will.
             return read_round;
         }
         if self.lease.is_enabled() {
             // Each confirmed round renews the lease.
             return common.next_round();
         }
-        match overdue_round {
+        // An overdue append needs a round that is later than the last one before that append.
+        let linked = self.followers.values().filter(|follower| follower.linked);
+        let round_before_overdue_append =
+            linked.filter_map(|follower| follower.progress.round_before_overdue_append(overdue_cutoff)).max();
+        match round_before_overdue_append {
             None => 0,
-            // The confirmation of any later round shows that the overdue append has arrived.
+            // The last round began after the append, so it can be repeated.
             Some(round) if round < common.last_round => common.last_round,
             Some(_) => common.next_round(),
         }
@@ -433,9 +430,9 @@ impl Leader {
         let entry = Entry::new(common.term, payload);
         let changes_members = matches!(entry.payload, Payload::Genesis(_) | Payload::Members(_));
         // Followers learn at once of the commit of anything but a write or a tick (`commit_message.rs`).
-        let is_awaited = !matches!(entry.payload, Payload::Write(_) | Payload::Tick(_));
+        let is_awaited_by_all = !matches!(entry.payload, Payload::Write(_) | Payload::Tick(_));
         let index = common.push(entry);
-        if is_awaited {
+        if is_awaited_by_all {
             self.commit_messages.awaited_by_all = index;
         }
         if changes_members {
@@ -484,6 +481,7 @@ impl Leader {
             return Ok(());
         }
         // During a snapshot transfer, the silence of a voter raises the election timeout (`patience.rs`, rule 3).
+        // `record_silence` checks the first condition, too; here it saves the search among the voters.
         if common.expects_snapshot_transfer() && common.configuration().is_admitted_voter(from, incarnation) {
             common.record_silence(progress.last_contact);
         }
@@ -501,8 +499,8 @@ impl Leader {
                     self.last_progress_at = common.now;
                 }
             }
-            // No acknowledgement overtakes an earlier rejection, so this one is not outdated: the follower lacks an entry that it has
-            // acknowledged before.
+            // The follower lacks an entry that it has acknowledged. This cannot be an outdated rejection: links keep
+            // the order, and an acknowledgement waits for at least the writes that an earlier rejection waits for.
             DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let matched = progress.matched;
                 self.remove_follower(from);
@@ -523,7 +521,7 @@ impl Leader {
                 }
             }
             // Not a round: a long message is still arriving at the follower (`narrow_links.rs`). That is progress,
-            // unless its disk is full.
+            // unless its disk is full. The count of these reports shows that a slow snapshot transfer advances.
             DurableMessage::Confirmed { round: RECEIVING_PSEUDO_ROUND, .. } => {
                 if !common.peers.full.contains(from) {
                     self.last_progress_at = common.now;
@@ -542,6 +540,7 @@ impl Leader {
                     self.record_state_hash(common, from, incarnation, at, hash);
                 }
             }
+            // The follower reports how much of a snapshot it has.
             DurableMessage::Received { transfer_id, last, offset, .. } => {
                 if progress.received != Some((last, offset)) {
                     progress.received = Some((last, offset));

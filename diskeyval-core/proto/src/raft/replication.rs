@@ -67,7 +67,7 @@ fn take_next_append(
     };
     let prev = Index(from.0 - 1);
     let Some(term) = common.log.term(prev) else {
-        // `prev` was compacted, so the follower needs a snapshot.
+        // `prev` was compacted, so the follower needs a snapshot. None is chosen yet.
         progress.replication = Replication::Snapshot { last: EntryId::default() };
         return None;
     };
@@ -83,7 +83,8 @@ fn take_next_append(
         size += entry.len();
     }
     if entry_count == 0 && from <= last {
-        // The log no longer has the entry `from`. The check of `prev` above rules that out, unless a mutant is active.
+        // The entry `from` was compacted. The check of `prev` above rules that out, so this only keeps the caller's
+        // loop from running for ever if that check is wrong.
         return None;
     }
     let sent_up_to = Index(prev.index.0 + entry_count as u64);
@@ -114,7 +115,7 @@ fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
 /// Returns the size limit of one append. The window limits it, so that the memory for one peer is bounded.
 #[inline]
 fn max_batch_bytes(common: &Common) -> usize {
-    // Only for two mutants, which need one entry in each append.
+    // Like `is(Mutant::…)`: two mutants need one entry in each append.
     if want_small_batches() {
         return 0;
     }

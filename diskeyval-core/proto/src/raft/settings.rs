@@ -15,7 +15,7 @@ pub(super) struct RaftSettings {
     pub(super) append_window: usize,
     /// The size limit of the log in memory. A follower accepts up to twice as much.
     pub(super) log_bytes: usize,
-    /// How long a leader may rely on a confirmed round of heartbeats; `None` without leases.
+    /// How long a leader may rely on a confirmed round of heartbeats; `None` without read leases.
     pub(super) lease: Option<Duration>,
     /// Whether a leader enables batch writes (`Level::Two` of the log, see `levels.rs`) before any write
     /// needs them.

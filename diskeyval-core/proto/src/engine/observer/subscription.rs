@@ -10,6 +10,8 @@
 //!    observer has *caught up*.
 //! 3. An *inquiry* is a subscription without a feed: it only fetches the status of a member. A node makes one if its files are damaged,
 //!    or its cluster is gone. From the status it decides whether to set its data aside and start again empty (`observer.rs`).
+//! 4. The observer enters the term of everything that it receives (`Raft::raise_term`), so that it never follows an older leader, which
+//!    may lack those committed entries. An implausible term closes the connection.
 //!
 //! # Where the feed begins
 //!
@@ -62,7 +64,7 @@ pub(super) struct Subscription {
     pub(super) is_inquiry: bool,
     /// What has arrived, and is not stored or handled yet (rule 1).
     backlog: Backlog,
-    /// The entry after which the feed was last requested.
+    /// The entry after which the feed was last requested. Set when a connection opens, and read when a member welcomes this node.
     requested_after: Index,
     /// Set once a member could not confirm the tail of this node's log. Every later feed starts at the commit index.
     distrusts_log_tail: bool,
@@ -89,7 +91,7 @@ struct KnownLeader {
 }
 
 /// The parts of a node that its subscription uses.
-pub(super) struct Subscriber<'e> {
+pub(super) struct NodeParts<'e> {
     pub(super) now: Instant,
     pub(super) description: &'e Description,
     pub(super) raft: &'e mut Raft,
@@ -152,7 +154,7 @@ impl Subscription {
     }
 
     /// Handles an event of a connection. Returns the connection if messages may have arrived on it.
-    pub(super) fn take_input(&mut self, input: Input, node: &mut Subscriber<'_>) -> Option<ConnId> {
+    pub(super) fn take_input(&mut self, input: Input, node: &mut NodeParts<'_>) -> Option<ConnId> {
         if matches!(input, Input::Opened { .. }) && !self.is_inquiry {
             self.requested_after = self.resume_after(node.raft);
         }
@@ -164,7 +166,7 @@ impl Subscription {
     }
 
     /// Handles the messages that have arrived, up to a complete snapshot, which is returned.
-    pub(super) fn receive(&mut self, conn: ConnId, node: &mut Subscriber<'_>) -> Option<Snapshot> {
+    pub(super) fn receive(&mut self, conn: ConnId, node: &mut NodeParts<'_>) -> Option<Snapshot> {
         loop {
             let message = self.uplink.next_message(conn)?;
             match message.and_then(|message| self.on_arrival(conn, message, node)) {
@@ -181,7 +183,7 @@ impl Subscription {
         &mut self,
         conn: ConnId,
         message: ClientMessage,
-        node: &mut Subscriber<'_>,
+        node: &mut NodeParts<'_>,
     ) -> Result<Option<Snapshot>, CloseReason> {
         if !self.uplink.is_up(conn) {
             self.on_handshake(conn, message, node)?;
@@ -221,7 +223,7 @@ impl Subscription {
         &mut self,
         conn: ConnId,
         message: ClientMessage,
-        node: &mut Subscriber<'_>,
+        node: &mut NodeParts<'_>,
     ) -> Result<(), CloseReason> {
         match message {
             ClientMessage::Welcome { cluster, members, version } if cluster == self.cluster => {
@@ -242,7 +244,7 @@ impl Subscription {
         &mut self,
         first: Index,
         encoded: &[u8],
-        node: &mut Subscriber<'_>,
+        node: &mut NodeParts<'_>,
     ) -> Result<(), CloseReason> {
         let entries = read_batch(encoded).map_err(|_| CloseReason::Malformed)?;
         for entry in &entries {
@@ -252,8 +254,8 @@ impl Subscription {
             node.raft.raise_term(entry.term)?;
         }
         self.backlog.push_entries(first, entries)?;
-        // While the observer catches up, entries show that the member is useful, so the observer stays with it. Once it has caught
-        // up, entries are no reason to stay: a lagging member sends them, too.
+        // The observer leaves a member that is of no use for too long. Entries count as use only until it has caught up: afterwards, a
+        // lagging member would look healthy by sending them.
         if self.caught_up.is_none() {
             self.uplink.mark_connection_useful();
         }
@@ -265,7 +267,7 @@ impl Subscription {
         &mut self,
         chunk: &[u8],
         is_last: bool,
-        node: &mut Subscriber<'_>,
+        node: &mut NodeParts<'_>,
     ) -> Result<Option<Snapshot>, CloseReason> {
         self.uplink.mark_connection_useful();
         let Some(snapshot) = self.backlog.push_snapshot_chunk(chunk, is_last)? else { return Ok(None) };
@@ -278,23 +280,24 @@ impl Subscription {
 
     /// Returns `true` if the feed began within the tail of the log, and the member has sent no entry that confirms the tail. A snapshot
     /// that is being installed replaces the tail, which then needs no confirmation.
-    fn has_unconfirmed_tail(&self, node: &Subscriber<'_>) -> bool {
+    fn has_unconfirmed_tail(&self, node: &NodeParts<'_>) -> bool {
         !node.is_installing && self.backlog.has_unconfirmed_tail(node.raft)
     }
 
     /// Moves entries from the backlog into the log, unless a snapshot is being installed.
-    fn store(&mut self, node: &mut Subscriber<'_>) -> Result<(), CloseReason> {
+    fn store(&mut self, node: &mut NodeParts<'_>) -> Result<(), CloseReason> {
         if node.is_installing {
             return Ok(());
         }
         match self.backlog.store(node.raft) {
             Ok(()) => Ok(()),
-            // The first entry of the feed neither matches our last entry, nor follows the commit index.
+            // The member's entry differs from ours, so the tail cannot be trusted.
             Err(Gap) => Err(self.distrust_log_tail()),
         }
     }
 
-    /// Makes every later feed start at the commit index. Returns the reason to close this connection: a new one replaces it.
+    /// Makes every later feed start at the commit index. Returns the reason with which this connection is closed, for a new one to
+    /// replace it.
     fn distrust_log_tail(&mut self) -> CloseReason {
         self.distrusts_log_tail = true;
         self.backlog = Backlog::default();
@@ -302,7 +305,7 @@ impl Subscription {
     }
 
     /// Stores the entries and handles the messages that have waited. Returns the status of the member if that has arrived.
-    pub(super) fn advance(&mut self, node: &mut Subscriber<'_>) -> Option<Status> {
+    pub(super) fn advance(&mut self, node: &mut NodeParts<'_>) -> Option<Status> {
         let mut result = self.store(node);
         let mut status = None;
         if self.caught_up.is_some()
@@ -341,7 +344,7 @@ impl Subscription {
         &mut self,
         conn: ConnId,
         message: ClientMessage,
-        node: &mut Subscriber<'_>,
+        node: &mut NodeParts<'_>,
     ) -> Result<Option<Status>, CloseReason> {
         match message {
             // A member without a leader may lag itself, so the observer cannot catch up with it.
@@ -357,49 +360,49 @@ impl Subscription {
             ClientMessage::Answer { question: READ_BEFORE_STATUS_QUESTION, answer: Ok(_), .. } => {
                 self.ask(STATUS_QUESTION, ClientQuestion::Status)
             }
-            // Failed answers with one of the two reserved ids also come here. They match no read, and have no effect on any.
-            ClientMessage::Answer { question, applied, answer } => {
+            // The answer to a read. A failed status question lands here too, but no pending read has its id.
+            ClientMessage::Answer { question: question_id, applied, answer } => {
                 self.uplink.record_answer(applied, &answer);
-                node.requests.question_answered(question, answer.is_ok().then_some(Index(applied)));
+                // The member has applied at least its read index, so its `applied` serves as the read index here.
+                let read_index = answer.is_ok().then_some(Index(applied));
+                node.requests.question_answered(question_id, read_index);
             }
             other => self.uplink.receive(conn, other, node.requests)?,
         }
         Ok(None)
     }
 
-    fn ask(&mut self, id: u64, question: ClientQuestion) {
+    fn ask(&mut self, question_id: u64, what: ClientQuestion) {
         // `seen` lets a client demand a recent state for a local read. An observer asks for no local reads.
         self.uplink.send(ClientMessage::Ask {
-            question: id,
+            question: question_id,
             within: ANSWER_TIMEOUT_MS,
             seen: 0,
-            what: question,
+            what,
         });
     }
 
     /// Asks the member for a read of no keys, as a barrier: the answer follows all entries up to the read index.
-    fn ask_for_read(&mut self, question: u64, read: Read) {
-        self.ask(question, ClientQuestion::Keys { keys: Vec::new(), read: read.into() });
+    fn ask_for_read(&mut self, question_id: u64, read: Read) {
+        self.ask(question_id, ClientQuestion::Keys { keys: Vec::new(), read: read.into() });
     }
 
-    /// Returns what the observer waits for, which sets the timeouts of its connection:
-    ///
-    /// - While its disk is behind, it cannot be served. It expects some message (`ForNews`) if it is connected. Otherwise the result is
-    ///   `None`: it does not connect until the disk has caught up.
-    /// - With pending requests, it expects answers (`ToBeServed`).
-    /// - Otherwise it still expects some message, so that a silent member is noticed.
+    /// Returns what the observer waits for, which sets the timeouts of its connection. `None` means that it does not connect now.
     fn waiting(&self, requests: &PendingRequests, is_installing: bool) -> Option<Waiting> {
         if self.waits_for_disk(is_installing) {
-            self.uplink.is_connected().then_some(Waiting::ForNews)
-        } else if (requests.has_writes() || requests.has_reads()) && !self.is_inquiry {
-            Some(Waiting::ToBeServed { bytes: requests.oldest_write_bytes() })
-        } else {
-            Some(Waiting::ForNews)
+            // No member can help while the own disk is behind. An open connection is only checked for silence.
+            return self.uplink.is_connected().then_some(Waiting::ForNews);
         }
+        let has_requests = requests.has_writes() || requests.has_reads();
+        if has_requests && !self.is_inquiry {
+            return Some(Waiting::ToBeServed { bytes: requests.oldest_write_bytes() });
+        }
+        // An idle observer still expects some message, so that it notices a silent member.
+        Some(Waiting::ForNews)
     }
 
     /// Finds a member that serves, and asks for its status from time to time.
-    pub(super) fn keep_connected(&mut self, node: &mut Subscriber<'_>) {
+    pub(super) fn keep_connected(&mut self, node: &mut NodeParts<'_>) {
         if let Some(waiting) = self.waiting(node.requests, node.is_installing) {
             self.uplink.keep_connected(waiting, node.requests);
             self.forget_feed_if_disconnected();
@@ -421,15 +424,15 @@ impl Subscription {
     }
 
     /// Sends the pending requests to the member.
-    pub(super) fn send_requests(&mut self, node: &mut Subscriber<'_>) {
+    pub(super) fn send_requests(&mut self, node: &mut NodeParts<'_>) {
         self.uplink.send_writes(node.requests);
         node.requests.refuse_late_writes();
-        let Some((question, by_lease)) = node.requests.take_read_index_request() else { return };
+        let Some((question_id, by_lease)) = node.requests.take_read_index_request() else { return };
         if is(Mutant::ObserverReadsLocally) {
-            node.requests.question_answered(question, Some(node.applied));
+            node.requests.question_answered(question_id, Some(node.applied));
             return;
         }
-        self.ask_for_read(question, if by_lease { Read::Lease } else { Read::Linearizable });
+        self.ask_for_read(question_id, if by_lease { Read::Lease } else { Read::Linearizable });
     }
 
     /// Returns `true` if [`advance`](Self::advance) has something to do.

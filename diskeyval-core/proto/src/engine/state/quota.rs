@@ -16,15 +16,14 @@ use crate::types::{EntryId, Instant, Limits, NodeId};
 pub(in crate::engine) use admission::OverQuota;
 use reports::Reported;
 
-/// A node never lowers its quota below 5/8 of the normal value: half for stored data, plus an eighth for writes in progress. Its quota
-/// limits the whole cluster, so one starved member must not take all room away.
+/// A node never lowers its quota below 5/8. Its quota limits the whole cluster, so one starved member must not take all room away.
 const MIN_LOWERED_EIGHTHS: usize = 5;
 
 /// The quotas that a node knows: its own, those of its peers, and that of the cluster.
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Quota {
     /// The quota of this node, without any lowering.
-    normal: OwnQuota,
+    unlowered: OwnQuota,
     /// The quota in force while memory is short (`memory.rs`).
     lowered: Option<usize>,
     /// The size limit of this node's log in memory. It is no part of the quota, but is reported in the same message.
@@ -50,13 +49,13 @@ enum OwnQuota {
 
 impl Quota {
     pub(in crate::engine) fn new(limits: &Limits) -> Quota {
-        let normal = match (limits.state_bytes, limits.default_quotas()) {
+        let unlowered = match (limits.state_bytes, limits.default_quotas()) {
             (Some(quota), _) => OwnQuota::Fixed(quota),
             (None, Some(quotas)) => OwnQuota::Undecided(quotas),
             (None, None) => OwnQuota::None,
         };
         Quota {
-            normal,
+            unlowered,
             lowered: None,
             log_bytes: limits.log_bytes,
             peers: SmallMap::new(),
@@ -67,7 +66,7 @@ impl Quota {
 
     /// Returns this node's quota in force, which is lowered if memory is short. `None` if it is unlimited, or not chosen yet.
     pub(in crate::engine) fn in_force(&self) -> Option<usize> {
-        if let OwnQuota::Fixed(quota) = self.normal { self.lowered.or(Some(quota)) } else { None }
+        if let OwnQuota::Fixed(quota) = self.unlowered { self.lowered.or(Some(quota)) } else { None }
     }
 
     /// Returns the lowered quota of this node, while memory is short.
@@ -77,7 +76,7 @@ impl Quota {
 
     /// Lowers the quota of this node towards `bytes`, or restores it if `bytes` is `None`.
     pub(in crate::engine) fn lower_to(&mut self, bytes: Option<usize>, transport: &mut Transport) {
-        let OwnQuota::Fixed(quota) = self.normal else { return };
+        let OwnQuota::Fixed(quota) = self.unlowered else { return };
         let min = quota / 8 * MIN_LOWERED_EIGHTHS;
         // A lowered quota does not rise again until it is restored.
         let max = self.lowered.unwrap_or(quota);

@@ -34,12 +34,12 @@ impl Engine {
 
     /// Advances the handover, and runs the periodic checks of the autopilot, which manages the members under discovery.
     ///
-    /// The checks are due twice in a heartbeat interval. They need no timer: heartbeats, probes and the election timer wake the engine
+    /// The checks are due twice in a heartbeat interval. `schedule_check` wakes nobody: heartbeats, probes and the election timer wake the engine
     /// often enough.
     #[inline(never)]
     pub(in crate::engine) fn check_autopilot(&mut self) {
-        let is_handover_over = self.autopilot.continue_handover(parts!(self), &self.observer);
-        if is_handover_over && let Some(handover) = self.phase.handover() {
+        let is_handover_done = self.autopilot.continue_handover(parts!(self), &self.observer);
+        if is_handover_done && let Some(handover) = self.phase.handover() {
             self.begin_stop(handover.stop_requests.clone());
         }
         if self.phase.takes_part() {

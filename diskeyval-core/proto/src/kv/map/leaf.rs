@@ -146,7 +146,7 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         self.len += 1;
     }
 
-    /// Removes all pairs, and keeps the memory.
+    /// Removes all pairs, and keeps the memory. Invariant 3 does not hold until the leaf is filled again.
     pub(super) fn clear(&mut self) {
         self.records.clear();
         self.loose.clear();

@@ -3,9 +3,15 @@
 //! Only the leader checks, before it appends a write, and it assumes that all entries before that write take effect. Applying an entry
 //! ignores quotas, so members with different quotas reach the same state.
 //!
-//! A full store must still be able to clean itself up, and to hand out *locks*, which are keys with a reserved prefix. So some writes may
-//! use a [`reserve`] above the quota, and locks always have [`lock_room`]. With both, the state can reach one and a quarter times the
-//! quota. [`fits_near_quota`] has the rules.
+//! A full store must still be able to clean itself up, and to hand out *locks*, which are keys with a reserved prefix. So there is a
+//! [`reserve`] above the quota, and a write is accepted if any of these rules accepts it:
+//!
+//! 1. It adds nothing, or the state stays within the quota.
+//! 2. It adds only times to live, and the state stays within quota and reserve.
+//! 3. It adds only locks, and the state stays within quota and reserve, or all locks together stay within [`lock_room`].
+//! 4. It is another batch that is *balanced*: it frees as much as it adds. The state without its locks must be within quota and reserve.
+//!
+//! With reserve and lock room, the state can reach one and a quarter times the quota.
 
 use super::Quota;
 use crate::kv::{Growth, Machine};
@@ -41,7 +47,7 @@ pub(super) fn reserve(quota: usize) -> usize {
     quota / 8
 }
 
-/// Returns the bytes that all locks together may take, however much the other keys take.
+/// Returns the bytes that locks can always get, however much the other keys take.
 fn lock_room(quota: usize) -> usize {
     quota / 8
 }
@@ -49,26 +55,29 @@ fn lock_room(quota: usize) -> usize {
 /// Returns `true` if any rule accepts a write. The entries before the write add at most `pending` bytes.
 #[cold]
 fn fits_near_quota(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
-    // The growth ignores deletions. `locks` is the part of `pairs` and `expiries` that belongs to locks.
-    let Growth { pairs, expiries, locks } = kv.growth(content);
-    let growth = pairs + expiries;
+    // The growth ignores deletions. The bytes of locks are a part of the other two.
+    let Growth { pairs: pair_bytes, expiries: expiry_bytes, locks: lock_bytes } = kv.growth(content);
+    let growth = pair_bytes + expiry_bytes;
     let bytes_before = kv.bytes() + pending;
     let bytes_after = bytes_before + growth;
     let with_reserve = quota.saturating_add(reserve(quota));
 
+    // Rule 1.
     if growth == 0 || bytes_after <= quota {
         return true;
     }
-    // A time to live takes a few bytes now, and frees its key later.
-    let adds_only_ttls = pairs == 0;
+    // Rule 2. A time to live takes a few bytes now, and frees its key later.
+    let adds_only_ttls = pair_bytes == 0;
     if adds_only_ttls && bytes_after <= with_reserve {
         return true;
     }
-    let adds_only_locks = locks == growth;
+    let adds_only_locks = lock_bytes == growth;
     let fits = if adds_only_locks {
+        // Rule 3.
         bytes_after <= with_reserve || kv.lock_bytes() + pending + growth <= lock_room(quota)
     } else {
-        // A balanced batch frees as much as it adds, so its growth does not count. Nor do the locks, which have room of their own.
+        // Rule 4. The balance is judged against the applied state. Pending entries may delete the same keys first, and then the batch
+        // grows the state after all. The reserve bounds that error.
         bytes_before.saturating_sub(kv.lock_bytes()) <= with_reserve && kv.is_balanced(content)
     };
     mutate!(fits, NoReserve => false);

@@ -3,7 +3,7 @@
 //! The node derives three candidates from its memory (`Limits::default_quotas`):
 //!
 //! 1. a quarter of the memory, which is the default;
-//! 2. what log and buffers leave, but at least 3/8 of the memory;
+//! 2. the memory that is left after log, buffers and overhead, but at least 3/8 of the memory;
 //! 3. 7/8 of the memory.
 //!
 //! At its start, the node takes the first candidate that holds its stored data, or else the last. So a node that has more data than the
@@ -20,7 +20,7 @@ use crate::types::{Incarnation, Level};
 impl Quota {
     /// Returns `true` until this member has chosen its quota.
     pub(in crate::engine) fn is_undecided(&self) -> bool {
-        matches!(self.normal, OwnQuota::Undecided(_))
+        matches!(self.unlowered, OwnQuota::Undecided(_))
     }
 
     /// Chooses the quota of this member once it has applied what it had stored, and reports the quota to the other members.
@@ -33,7 +33,7 @@ impl Quota {
         kv: &Machine,
         transport: &mut Transport,
     ) -> Option<Event> {
-        let OwnQuota::Undecided(candidates @ [default, .., highest]) = self.normal else { return None };
+        let OwnQuota::Undecided(candidates @ [default, .., highest]) = self.unlowered else { return None };
         // The stored data is complete once the entries that were read at the start are applied.
         let is_replaying = kv.applied() < raft.last_restored().min(raft.log().last().index);
         if is_replaying {
@@ -44,7 +44,7 @@ impl Quota {
             .into_iter()
             .find(|quota| holds_stored_data(*quota, kv, incarnation))
             .unwrap_or(highest);
-        self.normal = OwnQuota::Fixed(quota);
+        self.unlowered = OwnQuota::Fixed(quota);
         self.computed_for = None;
         transport.send_to_all(|| self.report());
         (quota > default).then_some(Event::QuotaRaised { used, default, quota })
@@ -58,8 +58,7 @@ impl Quota {
 fn holds_stored_data(quota: usize, kv: &Machine, incarnation: Incarnation) -> bool {
     let without_locks = |bytes: usize| bytes.saturating_sub(kv.lock_bytes());
     let is_within_reserve = without_locks(kv.bytes()) <= quota.saturating_add(reserve(quota));
-    // An old directory may never have been under a quota. If its keys and values alone exceed the candidate, it is not merely full, but
-    // too large.
+    // Data that was written without a quota has never used a reserve, so its keys and values must fit the candidate itself.
     let has_outgrown = predates_quotas(incarnation) && without_locks(kv.pair_bytes()) > quota;
     is_within_reserve && !has_outgrown
 }

@@ -51,30 +51,29 @@ impl Quota {
         Service::Limits { quota: self.in_force().map(|quota| quota as u64), log_bytes: self.log_bytes as u64 }
     }
 
-    /// Reports the quota to a newly linked peer. The peer's previous report expires after `wait`, unless it
-    /// is repeated.
+    /// Reports the quota to a newly linked peer. The peer's previous report expires unless it is repeated in time.
     pub(in crate::engine) fn link_up(
         &mut self,
         peer: &NodeId,
         now: Instant,
-        wait: Duration,
+        report_expires_after: Duration,
         transport: &mut Transport,
     ) {
         // The new link may replace an old one.
         self.link_down(peer);
         // The unlowered quota goes first (rule 3).
-        if let (OwnQuota::Fixed(quota), Some(_)) = (self.normal, self.lowered) {
+        if let (OwnQuota::Fixed(quota), Some(_)) = (self.unlowered, self.lowered) {
             transport.send_service(
                 peer,
                 Service::Limits { quota: Some(quota as u64), log_bytes: self.log_bytes as u64 },
                 &[],
             );
         }
-        if !matches!(self.normal, OwnQuota::None) {
+        if !matches!(self.unlowered, OwnQuota::None) {
             transport.send_service(peer, self.report(), &[]);
         }
         if let Some(reported) = self.peers.get_mut(peer) {
-            reported.expires_at.get_or_insert(now + wait);
+            reported.expires_at.get_or_insert(now + report_expires_after);
             self.computed_for = None;
         }
     }
@@ -82,6 +81,7 @@ impl Quota {
     /// Forgets that a peer has lowered its quota (rule 2).
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
         if let Some(reported) = self.peers.get_mut(peer) {
+            // The `take` also marks the report as one of an earlier link.
             reported.quota = reported.unlowered_quota.take().unwrap_or(reported.quota);
             self.computed_for = None;
         }
