@@ -155,7 +155,7 @@ impl Uplink {
         self.nodes.obstacles(self.now, present)
     }
 
-    pub(crate) fn mark_connection_useful(&mut self) {
+    pub(crate) fn record_progress(&mut self) {
         if let Connection::Open(open) = &mut self.connection {
             open.has_served(self.now);
         }
@@ -239,7 +239,7 @@ impl Uplink {
     /// Notes what the answer to a question says about the node.
     pub(crate) fn record_answer<T>(&mut self, applied: u64, answer: &Result<T, Failure>) {
         match answer {
-            Ok(_) => self.mark_connection_useful(),
+            Ok(_) => self.record_progress(),
             Err(Failure::Unable(why)) => self.note(why.clone()),
             Err(Failure::Unknown | Failure::Refused(..)) => {}
         }
@@ -278,7 +278,7 @@ impl Uplink {
                 }
             }
             Ok(result) => {
-                self.mark_connection_useful();
+                self.record_progress();
                 self.seen = self.seen.max(result.revision);
                 let session = self.session.open.map_or(0, |open| open.id.0);
                 let result = WriteResult::from(result);

@@ -1,12 +1,11 @@
 //! The journal: the operations that have taken effect, in the order of the log. The node's Redis server turns them into Pub/Sub messages
 //! and keyspace events. A node keeps a journal only while Redis clients subscribe, and that server is its only reader.
 //!
-//! - A *step* is one operation that has had an effect. In a batch with a note, every operation is a step.
-//! - A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log. Its step has the whole value;
-//!   other steps have only the first bytes.
-//! - A *note* passes the names of keyspace events through the log, which has operations but no Redis commands. For `HSET k f v`, say, the
-//!   log has only a write of `k`. So that batch begins with a no-op whose key says "operation 0 is an `hset`". That no-op is a note: a
-//!   check without a condition.
+//! - A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log.
+//! - A *note* is an `Action::Check` without a condition, at the start of a batch. It changes nothing. Its key names the Redis command
+//!   behind each of the following operations, since the log has only operations: `HSET` and `SET` are both just a write of a key.
+//! - A *step* is the record of one operation that has had an effect, or of any operation in a batch with a note. The step of a message
+//!   has the whole value; other steps have only the first bytes.
 //!
 //! If the reader falls behind, the steps of other keys are dropped before messages, so that bulk writes do not push messages out.
 //!
@@ -21,7 +20,7 @@ use crate::types::{
     Action, Cause, Expiry, Index, LeaseAction, Op, OpResult, Operations, Update, WriteResult, compact,
 };
 
-/// How much of a value is kept if its key is no message. The first bytes show the type of a value.
+/// How much of a value is kept for keys other than messages. The Redis server reads the type of the value from these bytes.
 const VALUE_PREFIX_BYTES: usize = 16;
 
 /// Which steps a reader wants.
@@ -114,8 +113,7 @@ impl Journal {
         Journal { scope, page: JournalPage::default(), bytes: 0, max_bytes, last_index }
     }
 
-    /// Moves the journal to the index of the state, and marks the steps between as lost. It does nothing unless the state has jumped, as
-    /// by a snapshot or a reset.
+    /// Marks the skipped steps as lost, if the state has jumped to this index by a snapshot or a reset.
     pub(crate) fn mark_gap_up_to(&mut self, index: Index) {
         if self.last_index != index {
             // A reset moves the index back.
@@ -150,9 +148,8 @@ impl Journal {
 
     /// Adds the steps of a batch, unless it is a retry of an earlier entry.
     fn record_batch_result(&mut self, operations: &Operations, result: &WriteResult, updates: &[Update]) {
-        // `Decision::First` only means first within the session of one node.
-        // A remote client may repeat a write through another node, so one write can be in two entries. The second changes nothing, and
-        // has the result of the first, whose revision is not the index of this entry.
+        // A remote client's retry through another node also arrives as `Decision::First`, since it is new to that node's session. It
+        // changes nothing, and is recognized by its revision, which is that of the earlier entry.
         let last_index = self.last_index;
         let is_first_attempt = |revision: u64| revision == last_index.0;
         match result {
@@ -193,8 +190,8 @@ impl Journal {
             };
             self.push(&op.key, if let Action::Set(value, _) = &op.action { value } else { &[] }, kind);
         }
-        // The revocation of a lease deletes keys that no operation names, so their steps come from the updates. Programs cannot put a
-        // revocation into a batch, and the batches of nodes delete no other key, so no deletion is recorded twice.
+        // The revocation of a lease deletes keys that no operation names, so their steps come from the updates. No public call adds a
+        // revocation to a batch, and the batches that have one delete no other key. So no deletion is recorded twice.
         if has_revoked {
             for update in updates.iter().filter(|update| update.value.is_none()) {
                 self.record_update(update);
@@ -217,11 +214,11 @@ impl Journal {
         if !is_message && !self.scope.other_keys {
             return;
         }
+        let kept_value = if is_message { value } else { &value[..value.len().min(VALUE_PREFIX_BYTES)] };
         // Copy, because a slice would keep the buffer of the whole batch alive.
-        let mut both =
-            compact(&[key, if is_message { value } else { &value[..value.len().min(VALUE_PREFIX_BYTES)] }]);
-        let value = both.split_off(key.len());
-        let key = both;
+        let mut key_and_value = compact(&[key, kept_value]);
+        let value = key_and_value.split_off(key.len());
+        let key = key_and_value;
         let step = Step { revision: self.last_index.0, key, value, kind };
         self.bytes += step.size();
         self.page.steps.push(step);

@@ -4,7 +4,7 @@
 //! follow soon. It goes at once if the follower *waits* for it:
 //!
 //! 1. The follower has forwarded a write, and has not yet been told that the write is committed.
-//! 2. The follower has asked for a read.
+//! 2. A read of the follower is answered in this turn.
 //! 3. The log has an entry that changes members or sessions, or begins a term, and the follower has not yet been told
 //!    that this entry is committed.
 //! 4. The application on the follower watches for changes. A follower with an older protocol version cannot report that,
@@ -111,7 +111,7 @@ impl CommitTurn<'_> {
         {
             return Sending::Done;
         }
-        // A read counts as waiting only in the turn that answers it, but this append may be postponed. So remember the wait.
+        // Record the wait in `awaited`, since rule 2 no longer holds when the delay ends.
         progress.awaited = progress.awaited.max(common.commit);
         let prev = progress.prev_for_empty_append(common, peer);
         mutate!(prev, SlowFollowerWaits => None);
@@ -165,7 +165,7 @@ impl Progress {
         let Replication::Stream { next, .. } = self.replication else { return None };
         // Only an entry that was sent can be `prev`, and that may be below the commit index.
         let index = common.commit.min(Index(next.0 - 1));
-        // A follower with a full disk has rejected the entry.
+        // A follower with a full disk may have dropped the entry, so the check of `prev` would fail.
         if !self.needs_empty_append_for(index) || common.peers.full.contains(peer) {
             return None;
         }
@@ -182,7 +182,7 @@ pub(super) fn is_waiting_for_commit(
     progress: &Progress,
     awaited_by_all: Index,
 ) -> bool {
-    let awaits_entry = progress.awaited.max(awaited_by_all) > progress.sent_commit; // Rules 1 and 3.
+    let awaits_entry = progress.awaited.max(awaited_by_all) > progress.sent_commit; // Rules 1 and 3, or a recorded wait.
     let watches = || common.peers.watching.contains(peer); // Rule 4.
     let has_read = || common.answers.reads.iter().any(|(requester, _)| requester.is_peer(peer)); // Rule 2.
     awaits_entry || watches() || has_read()
@@ -219,7 +219,7 @@ impl Raft {
         })
     }
 
-    /// Records that a peer waits until the last entry of the log is committed.
+    /// Records that a peer waits until the last entry of the log is committed (rule 1).
     pub(crate) fn mark_last_entry_awaited_by(&mut self, peer: &NodeId) {
         if let Role::Leader(leader) = &mut self.role
             && let Some(follower) = leader.followers.get_mut(peer)

@@ -83,9 +83,10 @@ pub(super) struct Leader {
     /// The last time that a follower stored something new, or that nothing was left to commit. A leader
     /// without progress steps down (`room.rs`).
     pub(super) last_progress_at: Instant,
-    /// Followers that lack entries they had acknowledged, each with the index that it had acknowledged. They no
-    /// longer count in this term. But the process that lacked the entries may have been a clone of the real
-    /// follower, so a new process of that member gets another chance (`on_peer_restarted`).
+    /// Followers that lack entries they had acknowledged. They no longer count in this term.
+    ///
+    /// The answer may have come from a second process, started from an old copy of the follower's directory. So when
+    /// another process of that member appears, `on_peer_restarted` moves this `Progress` back to `followers`.
     pub(super) followers_with_losses: SmallMap<NodeId, Progress>,
 }
 
@@ -333,9 +334,11 @@ impl Leader {
 
     /// Lets `replicate` send *overdue* appends again: those that are unanswered for an election timeout.
     ///
-    /// On a slow link an overdue append may still be on its way, and a second one would only add to the queue. So
-    /// an append is sent again only once it is proved to have arrived. Links deliver in order, so the proof is the
-    /// confirmation of any round that was sent after the append.
+    /// An append has no answer for one of two reasons. Either it is still on its way over a slow link, and a second
+    /// one would only add to the queue. Or the follower has ignored it, since it did not accept this leader yet or
+    /// its disk was full. Only the second case needs a retry. Links deliver in order, so the leader recognizes that
+    /// case when the follower confirms a round that was sent after the append. (A slow disk of the follower looks
+    /// the same, and the retry is then harmless.)
     fn retry_overdue_appends(&mut self, overdue_cutoff: Instant) {
         for follower in self.followers.values_mut() {
             follower.progress.retry_overdue(overdue_cutoff);
@@ -352,11 +355,11 @@ impl Leader {
             // Each confirmed round renews the lease.
             return common.next_round();
         }
-        // An overdue append needs a round that is later than the last one before that append.
+        // To learn whether an overdue append has arrived, send a round that began after it.
         let linked = self.followers.values().filter(|follower| follower.linked);
-        let round_before_overdue_append =
+        let last_round_before_append =
             linked.filter_map(|follower| follower.progress.round_before_overdue_append(overdue_cutoff)).max();
-        match round_before_overdue_append {
+        match last_round_before_append {
             None => 0,
             // The last round began after the append, so it can be repeated.
             Some(round) if round < common.last_round => common.last_round,
@@ -370,7 +373,7 @@ impl Leader {
         self.lease.on_round_sent(round, common.now);
         let configuration = common.configuration().entry();
         for (peer, follower) in &mut self.followers {
-            // The metrics of appends count heartbeats, too.
+            // A heartbeat that cannot be sent counts as a failed append.
             if !follower.linked {
                 common.metrics.append_entries_failed += 1;
                 continue;
@@ -411,7 +414,8 @@ impl Leader {
         self.transfer.is_none() && self.may_append(common)
     }
 
-    /// Returns `true` if the log has an entry after the genesis, and this leader is still a voter.
+    /// Returns `true` if ordinary entries may be appended: the log has an entry after the genesis, and this leader is
+    /// still a voter.
     pub(super) fn may_append(&self, common: &Common) -> bool {
         // The first entry after the genesis comes from `bootstrap_or_change_members`. Until then, nothing else is appended.
         common.log.has_non_genesis_entry() && common.is_voter()
@@ -481,12 +485,11 @@ impl Leader {
             return Ok(());
         }
         // During a snapshot transfer, the silence of a voter raises the election timeout (`patience.rs`, rule 3).
-        // `record_silence` checks the first condition, too; here it saves the search among the voters.
         if common.expects_snapshot_transfer() && common.configuration().is_admitted_voter(from, incarnation) {
             common.record_silence(progress.last_contact);
         }
         progress.last_contact = Some(common.now);
-        // `narrow_links.rs` also counts forwarded writes as contact, and has to tell the two apart.
+        // This contact is a reply, not a forwarded write (`narrow_links.rs`).
         progress.last_contact_was_forwarded_write = false;
         match *message {
             DurableMessage::Appended { matched, .. } => {
@@ -499,8 +502,9 @@ impl Leader {
                     self.last_progress_at = common.now;
                 }
             }
-            // The follower lacks an entry that it has acknowledged. This cannot be an outdated rejection: links keep
-            // the order, and an acknowledgement waits for at least the writes that an earlier rejection waits for.
+            // The follower lacks an entry that it has acknowledged, so it has lost data. This is no outdated rejection,
+            // which never arrives after a later acknowledgement: links keep the order, and the acknowledgement waits for the
+            // follower's disk at least as long as the rejection.
             DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let matched = progress.matched;
                 self.remove_follower(from);
@@ -520,8 +524,8 @@ impl Leader {
                     common.metrics.append_entries_retries += 1;
                 }
             }
-            // Not a round: a long message is still arriving at the follower (`narrow_links.rs`). That is progress,
-            // unless its disk is full. The count of these reports shows that a slow snapshot transfer advances.
+            // The follower reports that a long message is still arriving. It reuses `Confirmed` for that, with a reserved
+            // round number (`narrow_links.rs`). That is progress, unless its disk is full.
             DurableMessage::Confirmed { round: RECEIVING_PSEUDO_ROUND, .. } => {
                 if !common.peers.full.contains(from) {
                     self.last_progress_at = common.now;

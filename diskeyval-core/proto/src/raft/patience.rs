@@ -15,7 +15,7 @@
 //!    node expects a transfer when the leader reports one, and when a learner links to it (`Raft::link_up`).
 //! 4. Patience postpones only what this node decides by itself, such as an election or a step-down. Read leases, and the time for which a node
 //!    refuses votes after contact with a leader, keep the configured election timeout. So no rule of safety
-//!    depends on patience, and healthy followers replace a slow leader as quickly as without it.
+//!    depends on patience, and followers without delays replace a slow leader as quickly as without it.
 //!
 //! Delays are measured only if the driver, the code that runs the engine, begins each turn when it is due.
 //! Tests that step an engine by hand do not.
@@ -66,7 +66,7 @@ pub(super) struct Patience {
     longest_silence: Duration,
     /// The turns that came at least half an election timeout late, with the delay of the last one.
     late_turns: Streak<Duration>,
-    /// The terms whose leader was given up although it was running, with the last such term.
+    /// The terms that ended by a timeout, with the last such term.
     lost_terms: Streak<Term>,
 }
 
@@ -120,10 +120,10 @@ impl Common {
     /// leader may be leaving the cluster and still rely on a lease.
     pub(super) fn reset_election_timer(&mut self) {
         let is_alone = self.is_alone();
-        let promised_until =
+        let lease_may_last_until =
             self.election.leader_contact.map_or(self.now, |contact| contact + self.settings.election_timeout);
         self.election.election_at =
-            if is_alone { self.now.max(promised_until) } else { self.now + self.election_wait() };
+            if is_alone { self.now.max(lease_may_last_until) } else { self.now + self.election_wait() };
     }
 
     /// Draws the time until the next election: the patience plus random jitter. Without delays, that is
@@ -204,8 +204,7 @@ impl Raft {
         self.common.patience.timeout
     }
 
-    /// Returns the deadline that a follower or candidate gives its driver for the next turn: two heartbeats after
-    /// the latest turn. A turn that comes later than that is late. Usually a heartbeat causes a turn before.
+    /// Returns by when a follower or candidate asks to be woken: within two heartbeats, only to measure how late it is woken.
     #[inline]
     pub(super) fn next_turn_due_at(&self) -> Option<Instant> {
         let Common { patience, leader, now, settings, .. } = &self.common;

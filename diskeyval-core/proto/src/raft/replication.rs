@@ -115,7 +115,7 @@ fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
 /// Returns the size limit of one append. The window limits it, so that the memory for one peer is bounded.
 #[inline]
 fn max_batch_bytes(common: &Common) -> usize {
-    // Like `is(Mutant::…)`: two mutants need one entry in each append.
+    // Like `is(Mutant::…)`: two mutants need one entry in each append, and an append always takes at least one.
     if want_small_batches() {
         return 0;
     }

@@ -228,8 +228,10 @@ impl Server {
         let scope = deliveries.preparing.values().copied().fold(subscribed, Scope::max);
         let needs_page = scope != Scope::Nothing && deliveries.pages.is_empty() && !deliveries.has_backlog();
         if core::mem::replace(&mut deliveries.scope, scope) != scope || needs_page {
-            let journal =
-                JournalScope { message_prefix: MESSAGES.into(), other_keys: scope == Scope::MessagesAndEvents };
+            let journal = JournalScope {
+                message_prefix: MESSAGES.into(),
+                other_keys: scope == Scope::MessagesAndEvents,
+            };
             let request =
                 self.ask(Ask::Journal((scope != Scope::Nothing).then_some(journal)), InFlight::Journal);
             self.deliveries.pages.insert(request, None);
@@ -245,8 +247,10 @@ impl Server {
             .filter(|page| page.get().is_some())
             .and_then(|page| page.remove())
         {
-            let page =
-                page.map_or(JournalPage { messages_lost_up_to: u64::MAX, ..JournalPage::default() }, |page| *page);
+            let page = page
+                .map_or(JournalPage { messages_lost_up_to: u64::MAX, ..JournalPage::default() }, |page| {
+                    *page
+                });
             self.disconnect_after_loss(&page);
             self.deliveries.steps.extend(page.steps);
         }
@@ -276,8 +280,11 @@ impl Server {
         }
         let mut lost = BTreeSet::new();
         for (subscription, clients) in self.shared.subscribers.all() {
-            let up_to =
-                page.messages_lost_up_to.max(if subscription.can_match_events() { page.others_lost_up_to } else { 0 });
+            let up_to = page.messages_lost_up_to.max(if subscription.can_match_events() {
+                page.others_lost_up_to
+            } else {
+                0
+            });
             lost.extend(clients.iter().filter(|(_, since)| **since < up_to).map(|(id, _)| *id));
         }
         if page.messages_lost_up_to == u64::MAX {

@@ -19,7 +19,7 @@
 //! not be. Fetching all of it again would be safe, but slow. Instead the observer asks for the feed from its last entry on:
 //!
 //! - If the member sends that entry with the same term, the whole log matches (Log Matching), and is committed.
-//! - If the entry differs, `Backlog::store` fails. If the member lacks the entry, `LedBy` arrives without it. In both cases the observer
+//! - If the entry differs, `Backlog::store` fails. If the member lacks the entry, `LedBy` arrives before any entry. In both cases the observer
 //!   connects again, and asks for everything after its commit index.
 
 use alloc::vec::Vec;
@@ -141,7 +141,7 @@ impl Subscription {
         self.status.as_ref()?.status()
     }
 
-    /// Returns after which entry the feed should begin: just before the last entry, so that the member confirms the tail. Without a log,
+    /// Returns after which entry the feed should begin: just before the last entry, so that the member confirms the tail. Without a log, before the bootstrap,
     /// or with a tail that a member could not confirm, the feed begins after the commit index.
     fn resume_after(&self, raft: &Raft) -> Index {
         let last = raft.log().last().index;
@@ -204,7 +204,7 @@ impl Subscription {
             ClientMessage::Entries { first, entries } => self.on_entries(first, &entries, node)?,
             // A chunk of a snapshot.
             ClientMessage::State { bytes, done } => return self.on_snapshot_chunk(&bytes, done, node),
-            // `LedBy` came without our last entry, so the member lacks that entry. A member without a leader may merely lag.
+            // `LedBy` came before any entry, so the member lacks our last one. A member without a leader may merely lag.
             ClientMessage::LedBy { id: Some(_), .. } if self.has_unconfirmed_tail(node) => {
                 return Err(self.distrust_log_tail());
             }
@@ -254,10 +254,10 @@ impl Subscription {
             node.raft.raise_term(entry.term)?;
         }
         self.backlog.push_entries(first, entries)?;
-        // The observer leaves a member that is of no use for too long. Entries count as use only until it has caught up: afterwards, a
-        // lagging member would look healthy by sending them.
+        // The uplink switches to another member unless it sees progress. Entries count as progress only while the observer catches up,
+        // because a lagging member sends entries, too.
         if self.caught_up.is_none() {
-            self.uplink.mark_connection_useful();
+            self.uplink.record_progress();
         }
         self.store(node)
     }
@@ -269,7 +269,7 @@ impl Subscription {
         is_last: bool,
         node: &mut NodeParts<'_>,
     ) -> Result<Option<Snapshot>, CloseReason> {
-        self.uplink.mark_connection_useful();
+        self.uplink.record_progress();
         let Some(snapshot) = self.backlog.push_snapshot_chunk(chunk, is_last)? else { return Ok(None) };
         if snapshot.genesis.cluster != self.cluster {
             return Err(CloseReason::Malformed);
@@ -278,8 +278,10 @@ impl Subscription {
         Ok(Some(snapshot))
     }
 
-    /// Returns `true` if the feed began within the tail of the log, and the member has sent no entry that confirms the tail. A snapshot
-    /// that is being installed replaces the tail, which then needs no confirmation.
+    /// Returns `true` if nothing has confirmed the tail of the log.
+    ///
+    /// Storing an entry of the feed raises the commit index to that entry. So the tail is unconfirmed if the commit index is still below
+    /// the start of the feed, and no entry waits in the backlog. A snapshot that is being installed replaces the tail anyway.
     fn has_unconfirmed_tail(&self, node: &NodeParts<'_>) -> bool {
         !node.is_installing && self.backlog.has_unconfirmed_tail(node.raft)
     }
@@ -387,8 +389,9 @@ impl Subscription {
         self.ask(question_id, ClientQuestion::Keys { keys: Vec::new(), read: read.into() });
     }
 
-    /// Returns what the observer waits for, which sets the timeouts of its connection. `None` means that it does not connect now.
-    fn waiting(&self, requests: &PendingRequests, is_installing: bool) -> Option<Waiting> {
+    /// Returns what the observer expects of its member, which sets the timeouts of the connection: answers to its requests (`ToBeServed`),
+    /// or just any message as a sign of life (`ForNews`). `None` means that it needs no member now, and so does not connect.
+    fn expectation(&self, requests: &PendingRequests, is_installing: bool) -> Option<Waiting> {
         if self.waits_for_disk(is_installing) {
             // No member can help while the own disk is behind. An open connection is only checked for silence.
             return self.uplink.is_connected().then_some(Waiting::ForNews);
@@ -403,7 +406,7 @@ impl Subscription {
 
     /// Finds a member that serves, and asks for its status from time to time.
     pub(super) fn keep_connected(&mut self, node: &mut NodeParts<'_>) {
-        if let Some(waiting) = self.waiting(node.requests, node.is_installing) {
+        if let Some(waiting) = self.expectation(node.requests, node.is_installing) {
             self.uplink.keep_connected(waiting, node.requests);
             self.forget_feed_if_disconnected();
         }
@@ -442,7 +445,7 @@ impl Subscription {
 
     pub(super) fn deadline(&self, requests: &PendingRequests, is_installing: bool) -> Option<Deadline> {
         let next_status_at = self.uplink.is_connected().then_some(self.next_status_at);
-        let waiting = self.waiting(requests, is_installing)?;
+        let waiting = self.expectation(requests, is_installing)?;
         Some(self.uplink.deadline(waiting, requests)?.or(next_status_at, Timer::Request))
     }
 }

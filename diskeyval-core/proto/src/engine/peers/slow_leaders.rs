@@ -19,7 +19,7 @@
 //!    than the writes is no excuse once a round trip has taken a whole election timeout.
 //! 4. That notice queues behind the snapshot itself, so the receiver may not get it. A member that receives a
 //!    snapshot, or does not vote, therefore assumes the second excuse.
-//! 5. Each node takes two steps. The leader *yields*: it first tries a leadership transfer, and then steps down. The
+//! 5. Replacing a leader takes two steps on each node. The leader *yields*: it first tries a leadership transfer, and then steps down. The
 //!    other members first wait for that, and then close their links to it, since the messages queued there would keep
 //!    them following it.
 //!
@@ -42,7 +42,8 @@ use crate::types::{Configuration, Instant, NodeId, Term, millis};
 use round_trips::{QUIET_PERIOD, RoundTrips};
 use snapshot_transfers::{SnapshotTransfers, TransferProgress};
 
-/// Election timeouts that a new leader has to bring its followers up to date, before they time it.
+/// Election timeouts that a new leader has to bring its followers up to date, before they time it. It is also the pause
+/// of a node that cannot measure, and between two closings of the link.
 const GRACE_TIMEOUTS: u32 = 10;
 
 /// Election timeouts until a complaint expires, unless the voter repeats it.
@@ -250,7 +251,7 @@ impl SlowLeaders {
         }
     }
 
-    /// Records the complaint of a voter, and takes the next step of replacing the leader if it has to yield.
+    /// Records the complaint of a member (only voters send one), and takes the next step of replacing the leader if it has to yield.
     /// Voters repeat their complaints after each measurement, so these steps need no timer.
     pub(in crate::engine) fn on_complaint(
         &mut self,

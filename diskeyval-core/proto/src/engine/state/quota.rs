@@ -1,6 +1,6 @@
 //! The quota: the maximum size of the state, in bytes.
 //!
-//! 1. Each member has a quota of its own, and reports it to the others (`quota/reports.rs`). The smallest one is the quota of the cluster.
+//! 1. A member can have a quota of its own, and reports it to the others (`quota/reports.rs`). The smallest one is the quota of the cluster.
 //! 2. The leader refuses writes that would exceed the quota of the cluster (`quota/admission.rs`).
 //! 3. A node that is short of memory *lowers* its quota for a while (`memory.rs`).
 //! 4. A node without a configured quota derives one from its memory, at its start (`quota/choice.rs`).
@@ -14,9 +14,9 @@ use crate::small::SmallMap;
 use crate::transport::Transport;
 use crate::types::{EntryId, Instant, Limits, NodeId};
 pub(in crate::engine) use admission::OverQuota;
-use reports::Reported;
+use reports::PeerLimits;
 
-/// A node never lowers its quota below 5/8. Its quota limits the whole cluster, so one starved member must not take all room away.
+/// A node never lowers its quota below 5/8 of the unlowered one. Its quota limits the whole cluster, so one starved member must not take all room away.
 const MIN_LOWERED_EIGHTHS: usize = 5;
 
 /// The quotas that a node knows: its own, those of its peers, and that of the cluster.
@@ -29,12 +29,12 @@ pub(in crate::engine) struct Quota {
     /// The size limit of this node's log in memory. It is no part of the quota, but is reported in the same message.
     log_bytes: usize,
     /// The last report of each peer.
-    peers: SmallMap<NodeId, Reported>,
+    peers: SmallMap<NodeId, PeerLimits>,
     /// The quota of the cluster, which is the smallest quota of any member, and that member.
     smallest: Option<(usize, NodeId)>,
     /// The membership entry for which `smallest` is valid. `None` makes the next `refresh` compute it again: after a change of
     /// any quota, and while a report may expire.
-    computed_for: Option<EntryId>,
+    smallest_valid_for: Option<EntryId>,
 }
 
 #[derive(Clone, Copy, Debug, Hash)]
@@ -60,7 +60,7 @@ impl Quota {
             log_bytes: limits.log_bytes,
             peers: SmallMap::new(),
             smallest: None,
-            computed_for: None,
+            smallest_valid_for: None,
         }
     }
 
@@ -83,7 +83,7 @@ impl Quota {
         let lowered = bytes.map(|bytes| bytes.clamp(min, max));
         if lowered != self.lowered {
             self.lowered = lowered;
-            self.computed_for = None;
+            self.smallest_valid_for = None;
             transport.send_to_all(|| self.report());
         }
     }
@@ -102,7 +102,7 @@ impl Quota {
         raft: &Raft,
         transport: &Transport,
     ) {
-        if self.computed_for != Some(raft.configuration().entry()) {
+        if self.smallest_valid_for != Some(raft.configuration().entry()) {
             self.find_smallest(own_id, now, raft, transport);
         }
     }
@@ -121,8 +121,8 @@ impl Quota {
             .filter(|(_, node)| members.has_member(node))
             .min()
             .map(|(quota, node)| (quota, node.clone()));
-        // While a report may expire, `computed_for` stays `None`, so that each refresh looks again.
+        // While a report may expire, `smallest_valid_for` stays `None`, so that each refresh looks again.
         let has_expiring_report = self.peers.values().any(|reported| reported.expires_at.is_some());
-        self.computed_for = (!has_expiring_report).then(|| members.entry());
+        self.smallest_valid_for = (!has_expiring_report).then(|| members.entry());
     }
 }

@@ -298,14 +298,14 @@ impl Engine {
         }
     }
 
-    /// Begins to end the leases on the program's keys, and to transfer leadership. The whole stop takes at most one election timeout.
+    /// Begins to end the leases on the program's keys, and to transfer leadership. The phase `Stopping` takes at most one election timeout.
     /// `stop_requests` are answered at its end.
     pub(super) fn begin_stop(&mut self, stop_requests: Vec<Asker>) {
         let timeout = self.settings.election_timeout;
         // The leases get half of the time. The other half is for the log.
         let are_leases_ending = self.requests.end_leases(self.now + timeout / 2);
         if are_leases_ending {
-            // Their writes have to go out first: a leader takes no writes while it transfers leadership.
+            // The writes that revoke the leases have to go out first: a leader takes no writes while it transfers leadership.
             self.send_requests();
         }
         // A leader appends the current replicated time, the clock of expiring keys, so that the next leader continues from there.

@@ -34,8 +34,7 @@ impl Engine {
 
     /// Advances the handover, and runs the periodic checks of the autopilot, which manages the members under discovery.
     ///
-    /// The checks are due twice in a heartbeat interval. `schedule_check` wakes nobody: heartbeats, probes and the election timer wake the engine
-    /// often enough.
+    /// The checks are due twice in a heartbeat interval. They have no timer, and run in the first turn after they are due.
     #[inline(never)]
     pub(in crate::engine) fn check_autopilot(&mut self) {
         let is_handover_done = self.autopilot.continue_handover(parts!(self), &self.observer);
@@ -46,7 +45,7 @@ impl Engine {
             let may_observe = !self.is_handing_over() && !self.recovery.is_under_way();
             let parts = parts!(self);
             self.autopilot.bootstrap_if_allowed(parts, &self.observer);
-            // A node that is storing a snapshot makes progress as long as its disk completes operations.
+            // A node that is storing a snapshot makes progress as long as it keeps issuing disk operations.
             let disk_ops_so_far = self.disk.next_op;
             self.autopilot.report_catch_up_progress(parts, disk_ops_so_far);
             // A node becomes an observer, which follows the log without being a member, if the cluster has no room for another member.

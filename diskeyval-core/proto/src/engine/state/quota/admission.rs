@@ -3,15 +3,16 @@
 //! Only the leader checks, before it appends a write, and it assumes that all entries before that write take effect. Applying an entry
 //! ignores quotas, so members with different quotas reach the same state.
 //!
-//! A full store must still be able to clean itself up, and to hand out *locks*, which are keys with a reserved prefix. So there is a
+//! A full store must still be able to clean itself up, and to hand out *locks* (keys with a reserved prefix), since the job that cleans up may
+//! need one. So there is a
 //! [`reserve`] above the quota, and a write is accepted if any of these rules accepts it:
 //!
 //! 1. It adds nothing, or the state stays within the quota.
 //! 2. It adds only times to live, and the state stays within quota and reserve.
 //! 3. It adds only locks, and the state stays within quota and reserve, or all locks together stay within [`lock_room`].
-//! 4. It is another batch that is *balanced*: it frees as much as it adds. The state without its locks must be within quota and reserve.
+//! 4. It is a batch that adds more than locks, but is *balanced*: it frees at least as much as it adds. The state without its locks must be within quota and reserve.
 //!
-//! With reserve and lock room, the state can reach one and a quarter times the quota.
+//! With reserve and lock room, the state can reach about one and a quarter times the quota.
 
 use super::Quota;
 use crate::kv::{Growth, Machine};
@@ -55,7 +56,7 @@ fn lock_room(quota: usize) -> usize {
 /// Returns `true` if any rule accepts a write. The entries before the write add at most `pending` bytes.
 #[cold]
 fn fits_near_quota(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
-    // The growth ignores deletions. The bytes of locks are a part of the other two.
+    // The growth ignores deletions. `locks` is already included in `pairs` and `expiries`.
     let Growth { pairs: pair_bytes, expiries: expiry_bytes, locks: lock_bytes } = kv.growth(content);
     let growth = pair_bytes + expiry_bytes;
     let bytes_before = kv.bytes() + pending;
@@ -76,8 +77,8 @@ fn fits_near_quota(quota: usize, content: &Content, pending: usize, kv: &Machine
         // Rule 3.
         bytes_after <= with_reserve || kv.lock_bytes() + pending + growth <= lock_room(quota)
     } else {
-        // Rule 4. The balance is judged against the applied state. Pending entries may delete the same keys first, and then the batch
-        // grows the state after all. The reserve bounds that error.
+        // Rule 4. A balanced batch can still grow the state, if a pending entry deletes the same keys first. So such batches are refused
+        // once the state exceeds quota and reserve. Locks are left out, since they have their own room.
         bytes_before.saturating_sub(kv.lock_bytes()) <= with_reserve && kv.is_balanced(content)
     };
     mutate!(fits, NoReserve => false);

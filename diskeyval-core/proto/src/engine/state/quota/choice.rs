@@ -45,7 +45,7 @@ impl Quota {
             .find(|quota| holds_stored_data(*quota, kv, incarnation))
             .unwrap_or(highest);
         self.unlowered = OwnQuota::Fixed(quota);
-        self.computed_for = None;
+        self.smallest_valid_for = None;
         transport.send_to_all(|| self.report());
         (quota > default).then_some(Event::QuotaRaised { used, default, quota })
     }
@@ -57,10 +57,12 @@ impl Quota {
 /// allows: the quota, its reserve, and any locks.
 fn holds_stored_data(quota: usize, kv: &Machine, incarnation: Incarnation) -> bool {
     let without_locks = |bytes: usize| bytes.saturating_sub(kv.lock_bytes());
-    let is_within_reserve = without_locks(kv.bytes()) <= quota.saturating_add(reserve(quota));
-    // Data that was written without a quota has never used a reserve, so its keys and values must fit the candidate itself.
-    let has_outgrown = predates_quotas(incarnation) && without_locks(kv.pair_bytes()) > quota;
-    is_within_reserve && !has_outgrown
+    // Data from a release without quotas is not merely full if it exceeds a candidate, so its keys and values get no reserve.
+    if predates_quotas(incarnation) && without_locks(kv.pair_bytes()) > quota {
+        return false;
+    }
+    // Unlike `pair_bytes`, this includes the times to live.
+    without_locks(kv.bytes()) <= quota.saturating_add(reserve(quota))
 }
 
 /// Returns `true` if a release without quotas created this node's directory. The incarnation, the id of the directory, records the feature

@@ -17,22 +17,24 @@ use crate::types::{Instant, MemberStatus, NodeId};
 
 /// The limits that a peer has reported.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Reported {
+pub(super) struct PeerLimits {
     /// The quota in force, which may be lowered for lack of memory.
     pub(super) quota: usize,
-    /// The quota without any lowering (rule 3). `None` unless the peer has reported on its present link.
-    unlowered_quota: Option<usize>,
+    /// Whether the peer has reported a quota on a link that is still open.
+    link: ReportLink,
     /// The size limit of the peer's log in memory.
     log_bytes: usize,
     /// When this report is dropped, unless it is repeated. Set on a new link, since the peer may have restarted without a quota.
     pub(super) expires_at: Option<Instant>,
 }
 
-impl Reported {
-    /// Returns `true` if the peer has reported a quota on a link that is still open.
-    fn is_from_present_link(&self) -> bool {
-        self.unlowered_quota.is_some()
-    }
+/// The link on which a peer has reported its quota.
+#[derive(Clone, Copy, Debug, Hash)]
+enum ReportLink {
+    /// That link has closed, or there was none.
+    Closed,
+    /// The highest report on an open link is the quota without any lowering (rule 3).
+    Open { unlowered_quota: usize },
 }
 
 impl Quota {
@@ -74,24 +76,28 @@ impl Quota {
         }
         if let Some(reported) = self.peers.get_mut(peer) {
             reported.expires_at.get_or_insert(now + report_expires_after);
-            self.computed_for = None;
+            self.smallest_valid_for = None;
         }
     }
 
     /// Forgets that a peer has lowered its quota (rule 2).
     pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
         if let Some(reported) = self.peers.get_mut(peer) {
-            // The `take` also marks the report as one of an earlier link.
-            reported.quota = reported.unlowered_quota.take().unwrap_or(reported.quota);
-            self.computed_for = None;
+            if let ReportLink::Open { unlowered_quota } = reported.link {
+                reported.quota = unlowered_quota;
+            }
+            reported.link = ReportLink::Closed;
+            self.smallest_valid_for = None;
         }
     }
 
     /// Returns the peer that lowers the quota of the cluster, if one does, and a description.
     pub(in crate::engine) fn trouble(&self) -> Option<(NodeId, String)> {
         let (quota, peer) = self.smallest.as_ref()?;
-        let unlowered_quota =
-            self.peers.get(peer)?.unlowered_quota.filter(|unlowered_quota| unlowered_quota > quota)?;
+        let ReportLink::Open { unlowered_quota } = self.peers.get(peer)?.link else { return None };
+        if unlowered_quota <= *quota {
+            return None;
+        }
         let [from, to] = [unlowered_quota, *quota].map(|bytes| bytes >> 20);
         Some((
             peer.clone(),
@@ -104,27 +110,31 @@ impl Quota {
     /// Handles the report of a peer. `quota` is `None` while the peer has not chosen one; its earlier quota then stays.
     pub(in crate::engine) fn receive(&mut self, from: &NodeId, quota: Option<u64>, log_bytes: u64) {
         let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
-        let reported_quota = quota.map(size);
         let previous = self.peers.get(from);
-        // The highest report on this link is the unlowered quota (rule 3). `None` is lower than any quota.
-        let unlowered_quota = reported_quota.max(previous.and_then(|previous| previous.unlowered_quota));
-        let Some(quota) = reported_quota.or(previous.map(|previous| previous.quota)) else { return };
-        let reported = Reported { quota, unlowered_quota, log_bytes: size(log_bytes), expires_at: None };
+        let (quota, link) = match (quota.map(size), previous) {
+            (None, None) => return,
+            (None, Some(previous)) => (previous.quota, previous.link),
+            (Some(quota), Some(PeerLimits { link: ReportLink::Open { unlowered_quota }, .. })) => {
+                (quota, ReportLink::Open { unlowered_quota: quota.max(*unlowered_quota) })
+            }
+            (Some(quota), _) => (quota, ReportLink::Open { unlowered_quota: quota }),
+        };
+        let reported = PeerLimits { quota, link, log_bytes: size(log_bytes), expires_at: None };
         self.peers.insert(from.clone(), reported);
-        self.computed_for = None;
+        self.smallest_valid_for = None;
     }
 
     /// On an observer, a node outside the membership: adopts the quotas in the status of the member that feeds it.
     /// They replace all quotas that no present link has reported.
     pub(in crate::engine) fn adopt_from_status(&mut self, members: &[MemberStatus], own: &NodeId) {
-        self.peers.retain(|_, reported| reported.is_from_present_link());
+        self.peers.retain(|_, reported| matches!(reported.link, ReportLink::Open { .. }));
         for member in members.iter().filter(|member| member.node_id != *own) {
             let Some(quota) = member.quota_bytes else { continue };
             // A status has no limit of the log, so the own limit stands in for it.
             let reported =
-                Reported { quota, unlowered_quota: None, log_bytes: self.log_bytes, expires_at: None };
+                PeerLimits { quota, link: ReportLink::Closed, log_bytes: self.log_bytes, expires_at: None };
             self.peers.entry(member.node_id.clone()).or_insert(reported);
         }
-        self.computed_for = None;
+        self.smallest_valid_for = None;
     }
 }
