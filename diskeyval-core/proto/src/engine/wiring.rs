@@ -1,4 +1,4 @@
-//! The `impl` blocks of [`Engine`](super::Engine). They connect the other parts, which do not know `Engine`.
+//! Further `impl` blocks of [`Engine`](super::Engine), by topic. They connect the other parts, which do not know `Engine`.
 //!
 //! | Module | Handles |
 //! |---|---|
@@ -12,7 +12,7 @@
 //! | `memory_reports` | the driver's reports of memory |
 //! | `messages` | messages between nodes besides consensus |
 //! | `periodic_checks` | bootstrap and automatic membership |
-//! | `recovery` | going on as the only survivor |
+//! | `recovery` | forced recovery from a single surviving node |
 //! | `reset` | starting again with an empty log |
 //! | `snapshots` | writing and installing snapshots |
 //! | `standing` | the status |

@@ -190,8 +190,8 @@ impl Journal {
             };
             self.push(&op.key, if let Action::Set(value, _) = &op.action { value } else { &[] }, kind);
         }
-        // The revocation of a lease deletes keys that no operation names, so their steps come from the updates. No public call adds a
-        // revocation to a batch, and the batches that have one delete no other key. So no deletion is recorded twice.
+        // The revocation of a lease deletes keys that no operation names, so their steps come from the updates. Only internal batches
+        // revoke leases, and they delete no other key. So no deletion is recorded twice.
         if has_revoked {
             for update in updates.iter().filter(|update| update.value.is_none()) {
                 self.record_update(update);

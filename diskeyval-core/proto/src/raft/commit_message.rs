@@ -1,6 +1,6 @@
 //! Commit messages: they send the commit index to a follower when no entries follow that would carry it.
 //!
-//! Appends and heartbeats carry the commit index, too. So a commit message is postponed by [`COMMIT_DELAY`], in case entries
+//! Appends and heartbeats carry the commit index, too. So a commit message is postponed by up to [`COMMIT_DELAY`], in case entries
 //! follow soon. It goes at once if the follower *waits* for it:
 //!
 //! 1. The follower has forwarded a write, and has not yet been told that the write is committed.

@@ -85,8 +85,8 @@ pub(super) struct Leader {
     pub(super) last_progress_at: Instant,
     /// Followers that lack entries they had acknowledged. They no longer count in this term.
     ///
-    /// The answer may have come from a second process, started from an old copy of the follower's directory. So when
-    /// another process of that member appears, `on_peer_restarted` moves this `Progress` back to `followers`.
+    /// The rejection that showed the loss may have come from a clone, which runs on an old copy of the directory. So
+    /// the next process of that member gets this `Progress` back (`on_peer_restarted`).
     pub(super) followers_with_losses: SmallMap<NodeId, Progress>,
 }
 
@@ -414,7 +414,7 @@ impl Leader {
         self.transfer.is_none() && self.may_append(common)
     }
 
-    /// Returns `true` if ordinary entries may be appended: the log has an entry after the genesis, and this leader is
+    /// Returns `true` if ordinary entries may be appended: the log has an entry that is not a genesis, and this leader is
     /// still a voter.
     pub(super) fn may_append(&self, common: &Common) -> bool {
         // The first entry after the genesis comes from `bootstrap_or_change_members`. Until then, nothing else is appended.
@@ -502,9 +502,8 @@ impl Leader {
                     self.last_progress_at = common.now;
                 }
             }
-            // The follower lacks an entry that it has acknowledged, so it has lost data. This is no outdated rejection,
-            // which never arrives after a later acknowledgement: links keep the order, and the acknowledgement waits for the
-            // follower's disk at least as long as the rejection.
+            // The follower lacks an entry that it has acknowledged, so it has lost data. This rejection cannot be stale:
+            // links keep the order, and a later acknowledgement never leaves the follower before an earlier rejection.
             DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let matched = progress.matched;
                 self.remove_follower(from);

@@ -6,8 +6,7 @@
 //! 1. Entries wait in a *backlog* while the disk is busy. Other messages wait there until the entries before them are applied, so an
 //!    answer never overtakes the entries that it reflects.
 //! 2. `LedBy` is the message in which the member names its leader and term. The member sends it after all entries that it has applied.
-//!    So the first `LedBy` that names a leader also means that the
-//!    observer has *caught up*.
+//!    So the first `LedBy` that names a leader also means that the observer has *caught up*.
 //! 3. An *inquiry* is a subscription without a feed: it only fetches the status of a member. A node makes one if its files are damaged,
 //!    or its cluster is gone. From the status it decides whether to set its data aside and start again empty (`observer.rs`).
 //! 4. The observer enters the term of everything that it receives (`Raft::raise_term`), so that it never follows an older leader, which
@@ -141,8 +140,9 @@ impl Subscription {
         self.status.as_ref()?.status()
     }
 
-    /// Returns after which entry the feed should begin: just before the last entry, so that the member confirms the tail. Without a log, before the bootstrap,
-    /// or with a tail that a member could not confirm, the feed begins after the commit index.
+    /// Returns after which entry the feed should begin: just before the last entry, so that the member
+    /// confirms the tail. Without a log, before the bootstrap, or with a tail that a member could not
+    /// confirm, the feed begins after the commit index.
     fn resume_after(&self, raft: &Raft) -> Index {
         let last = raft.log().last().index;
         if last == Index(0) || !raft.is_bootstrapped() || self.distrusts_log_tail {
@@ -204,7 +204,8 @@ impl Subscription {
             ClientMessage::Entries { first, entries } => self.on_entries(first, &entries, node)?,
             // A chunk of a snapshot.
             ClientMessage::State { bytes, done } => return self.on_snapshot_chunk(&bytes, done, node),
-            // `LedBy` came before any entry, so the member lacks our last one. A member without a leader may merely lag.
+            // `LedBy` came before any entry, so the member lacks our last one. That holds only if it names a leader: a member
+            // without one may just be behind.
             ClientMessage::LedBy { id: Some(_), .. } if self.has_unconfirmed_tail(node) => {
                 return Err(self.distrust_log_tail());
             }
@@ -362,7 +363,7 @@ impl Subscription {
             ClientMessage::Answer { question: READ_BEFORE_STATUS_QUESTION, answer: Ok(_), .. } => {
                 self.ask(STATUS_QUESTION, ClientQuestion::Status)
             }
-            // The answer to a read. A failed status question lands here too, but no pending read has its id.
+            // The answer to a read. Failed answers with the two reserved ids land here too, but no pending read has those ids.
             ClientMessage::Answer { question: question_id, applied, answer } => {
                 self.uplink.record_answer(applied, &answer);
                 // The member has applied at least its read index, so its `applied` serves as the read index here.

@@ -1,7 +1,7 @@
 //! Moves leadership away from a machine that is clearly worse than a majority of the voters: one that has
 //! little bandwidth, is starved of CPU, or is far away.
 //!
-//! Each voter times round trips to its leader (`round_trips.rs`). While they are slow, it sends a *complaint* to
+//! Each voter that could replace the leader times round trips to its leader (`round_trips.rs`). While they are slow, it sends a *complaint* to
 //! all members. A node that does not vote sends none. A complaint has one of three urgencies:
 //!
 //! - `Patient`: the leader is slow, but the voter is backing off. A loaded leader always looks worse than idle
@@ -16,7 +16,7 @@
 //! 2. The first excuse is a higher priority than that of every complaining voter.
 //! 3. The second excuse is a snapshot transfer that advances. That fills the uplink of any leader, and would start
 //!    again under the next one. The leader sends a notice of its progress to all members. A transfer that is slower
-//!    than the writes is no excuse once a round trip has taken a whole election timeout.
+//!    than the writes no longer renews the excuse once a round trip has taken a whole election timeout.
 //! 4. That notice queues behind the snapshot itself, so the receiver may not get it. A member that receives a
 //!    snapshot, or does not vote, therefore assumes the second excuse.
 //! 5. Replacing a leader takes two steps on each node. The leader *yields*: it first tries a leadership transfer, and then steps down. The
@@ -156,7 +156,8 @@ impl SlowLeaders {
     }
 
     /// Leader only: checks whether a snapshot transfer that excuses its slowness has advanced since the last
-    /// call. If so, records that and returns `true`, and the caller notifies the members (rule 3). `observer_chunks` is the total number of snapshot chunks sent to observers.
+    /// call. If so, records that and returns `true`, and the caller notifies the members (rule 3).
+    /// `observer_chunks` is the total number of snapshot chunks sent to observers.
     pub(in crate::engine) fn renew_snapshot_excuse(
         &mut self,
         node: &mut Parts<'_>,

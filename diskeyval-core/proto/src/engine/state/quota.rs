@@ -16,7 +16,8 @@ use crate::types::{EntryId, Instant, Limits, NodeId};
 pub(in crate::engine) use admission::OverQuota;
 use reports::PeerLimits;
 
-/// A node never lowers its quota below 5/8 of the unlowered one. Its quota limits the whole cluster, so one starved member must not take all room away.
+/// A node never lowers its quota below 5/8 of the unlowered one. Its quota limits the whole cluster, so one
+/// starved member must not take all room away.
 const MIN_LOWERED_EIGHTHS: usize = 5;
 
 /// The quotas that a node knows: its own, those of its peers, and that of the cluster.

@@ -3,16 +3,16 @@
 //! Only the leader checks, before it appends a write, and it assumes that all entries before that write take effect. Applying an entry
 //! ignores quotas, so members with different quotas reach the same state.
 //!
-//! A full store must still be able to clean itself up, and to hand out *locks* (keys with a reserved prefix), since the job that cleans up may
-//! need one. So there is a
-//! [`reserve`] above the quota, and a write is accepted if any of these rules accepts it:
+//! A full store must still be able to clean itself up, and to hand out *locks* (keys with a reserved prefix), since the job that cleans
+//! up may need one. So there is a [`reserve`] above the quota, and a write is accepted if any of these rules accepts it:
 //!
 //! 1. It adds nothing, or the state stays within the quota.
-//! 2. It adds only times to live, and the state stays within quota and reserve.
-//! 3. It adds only locks, and the state stays within quota and reserve, or all locks together stay within [`lock_room`].
-//! 4. It is a batch that adds more than locks, but is *balanced*: it frees at least as much as it adds. The state without its locks must be within quota and reserve.
+//! 2. It adds only times to live, and the state stays within quota plus reserve.
+//! 3. It adds only locks, and the state stays within quota plus reserve, or all locks together stay within [`lock_room`].
+//! 4. It is a batch that adds more than locks, but is *balanced*: it frees at least as much as it adds. Before the write, the state without its locks
+//!    must be within quota plus reserve.
 //!
-//! With reserve and lock room, the state can reach about one and a quarter times the quota.
+//! If other keys fill quota and reserve, and locks then fill their room, the state has one and a quarter times the quota.
 
 use super::Quota;
 use crate::kv::{Growth, Machine};

@@ -53,11 +53,11 @@ impl Quota {
 
 /// Returns `true` if the stored data fits a candidate.
 ///
-/// A store that is merely full must fit, or else each restart would raise its quota. So the data may take all that `admission.rs`
-/// allows: the quota, its reserve, and any locks.
+/// Data that was written under a quota may exceed it by the reserve and by locks (`admission.rs`). That must not raise the quota at each
+/// restart.
 fn holds_stored_data(quota: usize, kv: &Machine, incarnation: Incarnation) -> bool {
     let without_locks = |bytes: usize| bytes.saturating_sub(kv.lock_bytes());
-    // Data from a release without quotas is not merely full if it exceeds a candidate, so its keys and values get no reserve.
+    // Keys and values from a release without quotas get no reserve.
     if predates_quotas(incarnation) && without_locks(kv.pair_bytes()) > quota {
         return false;
     }
