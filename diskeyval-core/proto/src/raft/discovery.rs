@@ -2,7 +2,6 @@
 
 use alloc::vec::Vec;
 
-use super::leader::Follower;
 use super::{Raft, Role, Transition};
 use crate::types::{
     Address, ClusterId, Configuration, Entry, Genesis, Index, Membership, NodeId, Payload, Seat,
@@ -42,17 +41,6 @@ impl Raft {
     pub(crate) fn addresses_in_log(&self) -> impl Iterator<Item = &Address> {
         let seats = self.common.known.memberships.iter().flat_map(|(_, members)| members.members());
         seats.filter_map(|seat| seat.address.as_ref())
-    }
-
-    /// Lets a new process of a member show that it has the entries that the previous process lacked. The
-    /// previous process may have been a clone.
-    pub(crate) fn on_peer_restarted(&mut self, id: &NodeId) {
-        if let Role::Leader(leader) = &mut self.role
-            && let Some(progress) = leader.followers_with_losses.remove(id)
-            && leader.follower(id).is_none()
-        {
-            leader.followers.insert(id.clone(), Follower { linked: false, progress });
-        }
     }
 
     /// Records a follower's report that it is writing a snapshot to its disk.

@@ -7,6 +7,7 @@
 
 use core::time::Duration;
 
+use super::common::Common;
 use super::leader::{Follower, Leader};
 use super::progress::Progress;
 use crate::mutants::mutate;
@@ -47,6 +48,15 @@ impl Lag {
 }
 
 impl Leader {
+    /// Compares each follower with the commit index of the previous heartbeat. Called at every heartbeat.
+    pub(super) fn measure_lag(&mut self, common: &Common) {
+        let previous_commit = self.commit_at_heartbeat;
+        self.commit_at_heartbeat = common.commit;
+        for Follower { progress, .. } in self.followers.values_mut() {
+            progress.lag.on_heartbeat(common.now, progress.matched, previous_commit, common.patience.timeout);
+        }
+    }
+
     /// Returns `true` if a follower holds what was committed at the last heartbeat, or keeps up from afar.
     pub(super) fn has_caught_up(&self, follower: &Follower) -> bool {
         let Progress { matched, lag, .. } = &follower.progress;

@@ -6,9 +6,11 @@
 use alloc::collections::VecDeque;
 
 use crate::kv::Checkpoint;
+use crate::raft::common::Common;
+use crate::raft::leader::Leader;
 use crate::raft::message::HashVerdict;
 use crate::small::SmallMap;
-use crate::types::{Fault, Index, NodeId};
+use crate::types::{Fault, Incarnation, Index, NodeId};
 
 /// The number of hashes that are kept.
 const MAX_CHECKPOINTS: usize = 128;
@@ -103,6 +105,31 @@ impl Comparison {
         self.verdict = Some(verdict);
         self.open = None;
         Some(verdict)
+    }
+}
+
+impl Leader {
+    /// Records the state hash that a voter reports. If the comparison shows that this node's state has diverged, this node halts.
+    pub(super) fn record_state_hash(
+        &mut self,
+        common: &mut Common,
+        from: &NodeId,
+        incarnation: Incarnation,
+        at: Index,
+        hash: u128,
+    ) {
+        if !common.configuration().is_admitted_voter(from, incarnation) {
+            return;
+        }
+        common.metrics.hashes_compared += 1;
+        let voters = common.configuration().len();
+        if let Some(verdict) = self.comparison.report(from, at, hash, voters)
+            && let Some(fault) = common.checkpoints.check(verdict)
+        {
+            // The other members need the result before this node halts.
+            self.heartbeat(common);
+            common.fault.get_or_insert(fault);
+        }
     }
 }
 
