@@ -29,7 +29,7 @@ use crate::types::{
     Asker, ClientKey, ClientSettings, CloseReason, ClusterId, ConnId, Deadline, Description, Instant, Limits,
     Metrics, Refusal, Ticket, Timer,
 };
-pub(crate) use connection::Waiting;
+pub(crate) use connection::Expectation;
 use questions::Questions;
 pub(crate) use uplink::Uplink;
 
@@ -104,7 +104,7 @@ impl ClientEngine {
         }
         let request = self.requests.deadline().into_iter().chain(self.questions.deadline()).min();
         let request = request.map(|at| Deadline { at, why: Timer::Request });
-        request.into_iter().chain(self.uplink.deadline(self.waiting(), &self.requests)).min()
+        request.into_iter().chain(self.uplink.deadline(self.expectation(), &self.requests)).min()
     }
 
     /// Returns `true` if a node serves this client.
@@ -131,11 +131,11 @@ impl ClientEngine {
     }
 
     /// Returns what it expects from its node.
-    fn waiting(&self) -> Waiting {
+    fn expectation(&self) -> Expectation {
         match self.requests.has_writes() || self.questions.has_reads() {
-            true => Waiting::ToBeServed { bytes: self.requests.oldest_write_bytes() },
-            false if self.questions.is_empty() => Waiting::ForNothing,
-            false => Waiting::ForNews,
+            true => Expectation::Answers { bytes: self.requests.oldest_write_bytes() },
+            false if self.questions.is_empty() => Expectation::Nothing,
+            false => Expectation::SignOfLife,
         }
     }
 
@@ -295,7 +295,7 @@ impl TakeTurns for ClientEngine {
 
     fn finish_turn(&mut self) -> &mut VecDeque<Effect> {
         if !self.is_stopped {
-            self.uplink.keep_connected(self.waiting(), &mut self.requests);
+            self.uplink.keep_connected(self.expectation(), &mut self.requests);
             self.uplink.send_writes(&mut self.requests);
             self.send_questions();
             self.expire();

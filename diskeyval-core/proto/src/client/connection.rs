@@ -58,15 +58,15 @@ pub(super) struct Open {
     unserved_since: Option<Instant>,
 }
 
-/// What a client waits for.
+/// What a client expects of its node. It sets the timeouts of the connection.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Waiting {
-    ForNothing,
-    ForNews,
+pub(crate) enum Expectation {
+    /// The client is idle.
+    Nothing,
+    /// Any message will do, as long as the node is not silent.
+    SignOfLife,
     /// Reads or writes are under way. The oldest write has this size.
-    ToBeServed {
-        bytes: usize,
-    },
+    Answers { bytes: usize },
 }
 
 /// When the node is asked for a word, when it counts as silent, and when as not serving.
@@ -109,9 +109,9 @@ impl Open {
         }
     }
 
-    fn timers(&self, waiting: Waiting, election_timeout: Option<Duration>) -> Timers {
-        let (ping, silence) = PATIENCE[usize::from(matches!(waiting, Waiting::ForNothing))];
-        let bytes = if let Waiting::ToBeServed { bytes } = waiting { bytes as u64 } else { 0 };
+    fn timers(&self, expectation: Expectation, election_timeout: Option<Duration>) -> Timers {
+        let (ping, silence) = PATIENCE[usize::from(matches!(expectation, Expectation::Nothing))];
+        let bytes = if let Expectation::Answers { bytes } = expectation { bytes as u64 } else { 0 };
         // A failover ends within this time.
         let failover = election_timeout.unwrap_or_default() * 4;
         let serves_within = SERVES_WITHIN.max(failover) + Duration::from_secs(bytes / SLOWEST);
@@ -130,8 +130,8 @@ impl Open {
     }
 
     /// Returns when the node has to be asked for a word, or is given up.
-    pub(super) fn deadline(&self, waiting: Waiting, election_timeout: Option<Duration>) -> Instant {
-        let Timers { ping, silent, unserved } = self.timers(waiting, election_timeout);
+    pub(super) fn deadline(&self, expectation: Expectation, election_timeout: Option<Duration>) -> Instant {
+        let Timers { ping, silent, unserved } = self.timers(expectation, election_timeout);
         ping.min(silent).min(unserved.unwrap_or(ping))
     }
 
@@ -144,21 +144,21 @@ impl Open {
     /// Asks the node for a word if it was silent. Returns an error if it was silent for too long, or does not serve.
     pub(super) fn tick(
         &mut self,
-        waiting: Waiting,
+        expectation: Expectation,
         election_timeout: Option<Duration>,
         now: Instant,
     ) -> Result<(), CloseReason> {
-        match waiting {
-            Waiting::ToBeServed { .. } => _ = self.unserved_since.get_or_insert(now),
-            Waiting::ForNothing | Waiting::ForNews => self.unserved_since = None,
+        match expectation {
+            Expectation::Answers { .. } => _ = self.unserved_since.get_or_insert(now),
+            Expectation::Nothing | Expectation::SignOfLife => self.unserved_since = None,
         }
-        let is_waiting = !matches!(waiting, Waiting::ForNothing);
+        let is_waiting = !matches!(expectation, Expectation::Nothing);
         if is_waiting && !self.was_waiting {
             // The silence before was none.
             self.last_received = now;
         }
         self.was_waiting = is_waiting;
-        let Timers { ping, silent, unserved } = self.timers(waiting, election_timeout);
+        let Timers { ping, silent, unserved } = self.timers(expectation, election_timeout);
         if unserved.is_some_and(|at| at <= now) {
             let is_silent = self.unserved_since.is_some_and(|since| self.last_received <= since);
             return Err(if is_silent { CloseReason::Silent } else { CloseReason::NotServing });

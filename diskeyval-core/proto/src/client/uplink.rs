@@ -11,7 +11,7 @@ use core::mem;
 use core::time::Duration;
 
 use super::PAUSE;
-use super::connection::{Connection, Open, Waiting};
+use super::connection::{Connection, Expectation, Open};
 use super::nodes::Nodes;
 use crate::identity::Identity;
 use crate::io::{Effect, Event, Input, Origin};
@@ -96,10 +96,10 @@ impl Uplink {
     }
 
     /// Returns when something is due for the session, and for the connection.
-    pub(crate) fn deadline(&self, waiting: Waiting, requests: &PendingRequests) -> Option<Deadline> {
+    pub(crate) fn deadline(&self, expectation: Expectation, requests: &PendingRequests) -> Option<Deadline> {
         let session = self.session.open.filter(|_| self.is_renewable(requests)).map(|open| open.renew_at);
         let link = match &self.connection {
-            Connection::Open(open) => Some(open.deadline(waiting, self.election_timeout)),
+            Connection::Open(open) => Some(open.deadline(expectation, self.election_timeout)),
             Connection::None => self.nodes.deadline(),
         };
         let deadlines = [(session, Timer::Request), (link, Timer::Link)];
@@ -450,9 +450,9 @@ impl Uplink {
         }
     }
 
-    pub(crate) fn keep_connected(&mut self, waiting: Waiting, requests: &mut PendingRequests) {
+    pub(crate) fn keep_connected(&mut self, expectation: Expectation, requests: &mut PendingRequests) {
         if let Connection::Open(open) = &mut self.connection
-            && let Err(why) = open.tick(waiting, self.election_timeout, self.now)
+            && let Err(why) = open.tick(expectation, self.election_timeout, self.now)
         {
             let conn = open.conn;
             self.disconnect(conn, why, requests);

@@ -33,7 +33,7 @@ use crate::types::{
     Timer, is_successor,
 };
 pub(super) use feeds::Feeds;
-use subscription::{NodeParts, Subscription};
+use subscription::{Mode, NodeParts, Subscription};
 
 /// The ids of an observer's dials begin here. The transport uses the ids below.
 const FIRST_DIAL_ID: u64 = 1 << 63;
@@ -109,7 +109,8 @@ impl Observer {
             && may_begin
             && let Some(cluster) = self.cluster_to_observe(node.facts())
         {
-            self.subscribe(node, cluster, node.phase.is_damaged());
+            let mode = if node.phase.is_damaged() { Mode::Inquiry } else { Mode::Feed };
+            self.subscribe(node, cluster, mode);
         }
         if !node.phase.is_damaged() {
             self.check_cluster(node);
@@ -118,7 +119,7 @@ impl Observer {
         let Some(replicas) = node.transport.replicas() else { return };
         let found = node.transport.found_members().filter(|(.., cluster)| *cluster == feed.cluster);
         let mut addresses: Vec<Address> = found.map(|(address, ..)| address.clone()).collect();
-        if !feed.is_inquiry {
+        if feed.mode == Mode::Feed {
             addresses.extend(replicas.member_addresses().cloned());
         }
         feed.uplink.set_addresses(addresses);
@@ -128,12 +129,12 @@ impl Observer {
 
     /// Begins to connect to a member of a cluster. An *inquiry* fetches only the status, to decide about a
     /// reset.
-    fn subscribe(&mut self, node: &mut Parts<'_>, cluster: ClusterId, is_inquiry: bool) {
+    fn subscribe(&mut self, node: &mut Parts<'_>, cluster: ClusterId, mode: Mode) {
         let first_dial = FIRST_DIAL_ID + node.transport.reserve_dials();
         let mut uplink = Uplink::new(Vec::new(), first_dial, SESSION_TTL, node.transport.fork_prng())
             .of_observer(node.settings.election_timeout);
         uplink.wake(node.now);
-        let feed = Subscription::new(cluster, uplink, is_inquiry);
+        let feed = Subscription::new(cluster, uplink, mode);
         self.active = Some(Box::new(Observing {
             feed,
             unknown_writes_before: None,
@@ -152,12 +153,12 @@ impl Observer {
         let answers = |cluster: ClusterId| found_clusters().any(|found| found == cluster);
         let own_cluster = transport.own_probe().cluster();
         let observed_cluster_answers = answers(feed.cluster);
-        if feed.is_inquiry {
+        if feed.mode == Mode::Inquiry {
             if let Some(own_cluster) = own_cluster
                 && (!observed_cluster_answers || !is_outside || answers(own_cluster))
             {
                 self.abandon_feed(node);
-                self.subscribe(node, own_cluster, false);
+                self.subscribe(node, own_cluster, Mode::Feed);
             }
             return;
         }
@@ -179,7 +180,7 @@ impl Observer {
             self.leave_observed_cluster(node);
         } else {
             self.abandon_feed(node);
-            self.subscribe(node, other_cluster, true);
+            self.subscribe(node, other_cluster, Mode::Inquiry);
         }
     }
 
@@ -285,7 +286,7 @@ impl Observer {
         if node.raft.is_bootstrapped()
             && let Some(genesis) = node.raft.log().genesis()
             && let Some(observing) = &self.active
-            && !observing.feed.is_inquiry
+            && observing.feed.mode == Mode::Feed
             && genesis.cluster != observing.feed.cluster
         {
             self.leave_observed_cluster(node);
@@ -329,7 +330,7 @@ impl Observer {
         };
         match status {
             None => {}
-            Some(status) if !feed.is_inquiry => {
+            Some(status) if feed.mode == Mode::Feed => {
                 node.state.quota.adopt_from_status(&status.members, &node.own.id)
             }
             Some(status) if is_damaged => {
@@ -353,7 +354,7 @@ impl Observer {
         if unknown_writes_before.is_none()
             && !node.seat.admitted
             && node.facts().in_log() != InLog::Incarnation
-            && !feed.is_inquiry
+            && feed.mode == Mode::Feed
         {
             node.requests.begin_observing(feed.uplink.route());
             *unknown_writes_before = Some(node.requests.metrics.writes_unknown);

@@ -24,6 +24,10 @@ pub(super) struct Backlog {
     snapshot: Option<Box<Decoder>>,
 }
 
+/// An entry from the member is not in the log, and does not continue the committed part of the log either.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LogMismatch;
+
 fn message_size(message: &ClientMessage) -> usize {
     size_of::<ClientMessage>() + message.bytes()
 }
@@ -104,10 +108,11 @@ impl Backlog {
     }
 
     /// Moves entries into the log, as far as there is room.
-    pub(super) fn store(&mut self, raft: &mut Raft) -> Result<(), Gap> {
+    pub(super) fn store(&mut self, raft: &mut Raft) -> Result<(), LogMismatch> {
         while let Some(entry) = self.entries.pop_front_if(|entry| raft.has_room_for(entry)) {
             self.bytes -= entry.size();
-            raft.store_committed(Index(self.received.0 - self.entries.len() as u64), entry)?;
+            let index = Index(self.received.0 - self.entries.len() as u64);
+            raft.store_committed(index, entry).map_err(|Gap| LogMismatch)?;
         }
         Ok(())
     }
