@@ -1,24 +1,22 @@
 //! The journal: the operations that have taken effect, in the order of the log. The node's Redis server turns them into Pub/Sub messages
 //! and keyspace events. A node keeps a journal only while Redis clients subscribe, and that server is its only reader.
 //!
-//! - A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log.
-//! - A *note* is an `Action::Check` without a condition, at the start of a batch. It changes nothing. Its key names the Redis command
-//!   behind each of the following operations, since the log has only operations: `HSET` and `SET` are both just a write of a key.
-//! - A *step* is the record of one operation that has had an effect, or of any operation in a batch with a note. The step of a message
-//!   has the whole value; other steps have only the first bytes.
+//! - A *step* is the record of one operation. Which operations of a batch get one is decided in `journal/batches.rs`.
+//! - A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log. Its step has the whole value;
+//!   other steps have only the first bytes.
 //!
 //! If the reader falls behind, the steps of other keys are dropped before messages, so that bulk writes do not push messages out.
 //!
 //! Watches (`history.rs`) would not do: they merge the operations of a batch on one key, and treat all keys alike.
 
+mod batches;
+
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{Applied, Decision};
-use crate::types::{
-    Action, Cause, Expiry, Index, LeaseAction, Op, OpResult, Operations, Update, WriteResult, compact,
-};
+use super::Applied;
+use crate::types::{Cause, Index, Operations, Update, compact};
 
 /// How much of a value is kept for keys other than messages. The Redis server reads the type of the value from these bytes.
 const VALUE_PREFIX_BYTES: usize = 16;
@@ -49,7 +47,7 @@ pub struct Step {
 /// What an operation has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StepKind {
-    /// A note: a check without a condition, at the start of its batch.
+    /// A note: a check without a condition, at the start of its batch. Its key lists the keyspace events of the batch.
     Note,
     /// An operation without an effect. Only a batch with a note has such steps, since the note names operations by their positions.
     Nothing,
@@ -129,8 +127,8 @@ impl Journal {
         self.mark_gap_up_to(Index(index.0 - 1));
         self.last_index = index;
         match (outcome, operations) {
-            (Applied::Batch { decision: Decision::First(result), updates, .. }, Some(operations)) => {
-                self.record_batch_result(operations, result, updates);
+            (Applied::Batch { decision, updates, .. }, Some(operations)) => {
+                self.record_batch(operations, decision, updates);
             }
             // A single command, outside any batch.
             (Applied::Write { update: Some(update), .. }, _) => self.record_update(update),
@@ -143,59 +141,6 @@ impl Journal {
         }
         if self.bytes > self.max_bytes {
             self.shrink();
-        }
-    }
-
-    /// Adds the steps of a batch, unless it is a retry of an earlier entry.
-    fn record_batch_result(&mut self, operations: &Operations, result: &WriteResult, updates: &[Update]) {
-        // A remote client's retry through another node also arrives as `Decision::First`, since it is new to that node's session. It
-        // changes nothing, and is recognized by its revision, which is that of the earlier entry.
-        let last_index = self.last_index;
-        let is_first_attempt = |revision: u64| revision == last_index.0;
-        match result {
-            WriteResult::Batch(result) if is_first_attempt(result.revision) => {
-                // A batch is all or nothing, unless its operations are independent.
-                let may_have_effect = result.applied || operations.independent;
-                if may_have_effect {
-                    self.record_batch(operations, &result.results, updates);
-                }
-            }
-            // The short form of the result of a batch with one `Set`.
-            WriteResult::OneSet(revision) if is_first_attempt(*revision) => {
-                self.record_batch(operations, &[OpResult::Set], &[]);
-            }
-            _ => {}
-        }
-    }
-
-    fn record_batch(&mut self, operations: &Operations, results: &[OpResult], updates: &[Update]) {
-        let is_note = |op: &Op| op.action == Action::Check && op.condition.is_none();
-        let notes = operations.iter().take_while(is_note).count();
-        let expires = |expiry| matches!(expiry, Expiry::After(_) | Expiry::Lease(_));
-        let mut has_revoked = false;
-        for (position, (op, result)) in operations.iter().zip(results).enumerate() {
-            has_revoked |= matches!(op.action, Action::Lease(LeaseAction::Revoke(_)));
-            let kind = match (&op.action, result) {
-                _ if position < notes => StepKind::Note,
-                (Action::Set(_, expiry) | Action::Patch(_, expiry), OpResult::Set) => {
-                    StepKind::Set { expires: expires(*expiry) }
-                }
-                (Action::Add { .. }, OpResult::Value(_)) => StepKind::Incremented,
-                (Action::Expire(expiry), OpResult::Expires { found: true }) => {
-                    StepKind::Expiry { expires: expires(*expiry) }
-                }
-                (Action::Delete, OpResult::Deleted { found: true }) => StepKind::Deleted,
-                _ if notes > 0 => StepKind::Nothing,
-                _ => continue,
-            };
-            self.push(&op.key, if let Action::Set(value, _) = &op.action { value } else { &[] }, kind);
-        }
-        // The revocation of a lease deletes keys that no operation names, so their steps come from the updates. Only internal batches
-        // revoke leases, and they delete no other key. So no deletion is recorded twice.
-        if has_revoked {
-            for update in updates.iter().filter(|update| update.value.is_none()) {
-                self.record_update(update);
-            }
         }
     }
 
@@ -252,7 +197,7 @@ mod tests {
     use super::*;
     use crate::internal::fixtures::state;
     use crate::kv::Machine;
-    use crate::types::{Batch, Content, Expect, Payload, Write};
+    use crate::types::{Batch, Content, Expect, Op, Payload, Write};
 
     fn journal(max_bytes: usize) -> (Machine, Journal) {
         let machine = state([]).machine;
