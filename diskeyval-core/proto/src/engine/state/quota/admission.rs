@@ -4,13 +4,14 @@
 //! ignores quotas, so members with different quotas reach the same state.
 //!
 //! A full store must still be able to clean itself up, and to hand out *locks* (keys with a reserved prefix), since the job that cleans
-//! up may need one. So there is a [`reserve`] above the quota, and a write is accepted if any of these rules accepts it:
+//! up may need one. So there is a *reserve* of an eighth above the quota, and a write is accepted if any of these rules accepts it:
 //!
 //! 1. It adds nothing, or the state stays within the quota.
 //! 2. It adds only times to live, and the state stays within quota plus reserve.
 //! 3. It adds only locks, and the state stays within quota plus reserve, or all locks together stay within [`lock_room`].
-//! 4. It is a batch that adds more than locks, but is *balanced*: it frees at least as much as it adds. Before the write, the state without its locks
-//!    must be within quota plus reserve.
+//! 4. It is a *balanced* batch, one that frees at least as much as it adds, and the reserve is not used up yet.
+//!
+//! Rules 1 to 3 ignore what a write deletes. So without rule 4, a full store could not rename a key: "delete `a`, set `b`" adds `b`.
 //!
 //! If other keys fill quota and reserve, and locks then fill their room, the state has one and a quarter times the quota.
 
@@ -43,9 +44,9 @@ impl Quota {
     }
 }
 
-/// Returns the bytes above a quota that times to live, locks and balanced batches may use.
-pub(super) fn reserve(quota: usize) -> usize {
-    quota / 8
+/// Returns a quota plus its reserve, which times to live, locks and balanced batches may use.
+pub(super) fn with_reserve(quota: usize) -> usize {
+    quota.saturating_add(quota / 8)
 }
 
 /// Returns the bytes that locks can always get, however much the other keys take.
@@ -56,33 +57,69 @@ fn lock_room(quota: usize) -> usize {
 /// Returns `true` if any rule accepts a write. The entries before the write add at most `pending` bytes.
 #[cold]
 fn fits_near_quota(quota: usize, content: &Content, pending: usize, kv: &Machine) -> bool {
-    // The growth ignores deletions. `locks` is already included in `pairs` and `expiries`.
-    let Growth { pairs: pair_bytes, expiries: expiry_bytes, locks: lock_bytes } = kv.growth(content);
-    let growth = pair_bytes + expiry_bytes;
-    let bytes_before = kv.bytes() + pending;
-    let bytes_after = bytes_before + growth;
-    let with_reserve = quota.saturating_add(reserve(quota));
-
-    // Rule 1.
-    if growth == 0 || bytes_after <= quota {
+    let write = WriteNearQuota { quota, content, pending, kv, growth: kv.growth(content) };
+    if write.fits_quota() || write.fits_as_times_to_live() {
         return true;
     }
-    // Rule 2. A time to live takes a few bytes now, and frees its key later.
-    let adds_only_ttls = pair_bytes == 0;
-    if adds_only_ttls && bytes_after <= with_reserve {
-        return true;
-    }
-    let adds_only_locks = lock_bytes == growth;
-    let fits = if adds_only_locks {
-        // Rule 3.
-        bytes_after <= with_reserve || kv.lock_bytes() + pending + growth <= lock_room(quota)
-    } else {
-        // Rule 4. A balanced batch can still grow the state, if a pending entry deletes the same keys first. So such batches are refused
-        // once the state exceeds quota and reserve. Locks are left out, since they have their own room.
-        bytes_before.saturating_sub(kv.lock_bytes()) <= with_reserve && kv.is_balanced(content)
-    };
+    let fits = if write.adds_only_locks() { write.fits_as_locks() } else { write.fits_as_balanced_batch() };
     mutate!(fits, NoReserve => false);
     fits
+}
+
+/// A write that may not fit, and what the rules need to know about it. All sizes are in bytes.
+struct WriteNearQuota<'w> {
+    quota: usize,
+    content: &'w Content,
+    /// The most that the entries before the write add, which are in the log but not applied yet.
+    pending: usize,
+    /// The applied state.
+    kv: &'w Machine,
+    /// What the write adds to keys and values (`pairs`) and to times to live (`expiries`). `locks` is the part of both that is for locks.
+    growth: Growth,
+}
+
+impl WriteNearQuota<'_> {
+    /// Checks rule 1.
+    fn fits_quota(&self) -> bool {
+        self.added() == 0 || self.state_after() <= self.quota
+    }
+
+    /// Checks rule 2. A time to live takes a few bytes now, and frees its key later.
+    fn fits_as_times_to_live(&self) -> bool {
+        self.growth.pairs == 0 && self.state_after() <= with_reserve(self.quota)
+    }
+
+    /// Checks rule 3, for a write that adds only locks.
+    fn fits_as_locks(&self) -> bool {
+        let locks_after = self.kv.lock_bytes() + self.pending + self.added();
+        self.state_after() <= with_reserve(self.quota) || locks_after <= lock_room(self.quota)
+    }
+
+    /// Checks rule 4, for a write that adds more than locks.
+    ///
+    /// The rule needs a limit, because balanced batches can grow the state. "Delete `a`, set `b`" and "delete `a`, set `c`" are both
+    /// balanced while neither is applied, but only the first one frees `a`.
+    fn fits_as_balanced_batch(&self) -> bool {
+        // Locks have their own room, so they do not use up the reserve here.
+        let before_without_locks = self.state_before().saturating_sub(self.kv.lock_bytes());
+        before_without_locks <= with_reserve(self.quota) && self.kv.is_balanced(self.content)
+    }
+
+    fn adds_only_locks(&self) -> bool {
+        self.growth.locks == self.added()
+    }
+
+    fn added(&self) -> usize {
+        self.growth.pairs + self.growth.expiries
+    }
+
+    fn state_before(&self) -> usize {
+        self.kv.bytes() + self.pending
+    }
+
+    fn state_after(&self) -> usize {
+        self.state_before() + self.added()
+    }
 }
 
 /// A write would take the state above the quota of a member.

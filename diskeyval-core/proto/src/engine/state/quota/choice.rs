@@ -8,8 +8,17 @@
 //!
 //! At its start, the node takes the first candidate that holds its stored data, or else the last. So a node that has more data than the
 //! default allows, for example after an upgrade from a release without quotas, still takes writes.
+//!
+//! A store that has filled its quota may exceed it by the *reserve*, an eighth, and by its locks (`admission.rs`). A restart must not
+//! raise the quota for that. With a first candidate of 800 MiB, and so a reserve of 100 MiB:
+//!
+//! | Keys and values, without locks | Directory created by     | Choice                                                |
+//! |--------------------------------|--------------------------|-------------------------------------------------------|
+//! | 850 MiB                        | a release with quotas    | 800 MiB: the store was full, and has used its reserve |
+//! | 850 MiB                        | a release without quotas | a later candidate: the upgrade must not stop writes   |
+//! | 950 MiB                        | any release              | a later candidate                                     |
 
-use super::admission::reserve;
+use super::admission::with_reserve;
 use super::{OwnQuota, Quota};
 use crate::io::Event;
 use crate::kv::Machine;
@@ -40,10 +49,8 @@ impl Quota {
             return None;
         }
         let used = kv.bytes();
-        let quota = candidates
-            .into_iter()
-            .find(|quota| holds_stored_data(*quota, kv, incarnation))
-            .unwrap_or(highest);
+        let stored = StoredData::of(kv, incarnation);
+        let quota = candidates.into_iter().find(|quota| stored.fits(*quota)).unwrap_or(highest);
         self.unlowered = OwnQuota::Fixed(quota);
         self.smallest_valid_for = None;
         transport.send_to_all(|| self.report());
@@ -51,22 +58,29 @@ impl Quota {
     }
 }
 
-/// Returns `true` if the stored data fits a candidate.
-///
-/// Data that was written under a quota may exceed it by the reserve and by locks (`admission.rs`). That must not raise the quota at each
-/// restart.
-fn holds_stored_data(quota: usize, kv: &Machine, incarnation: Incarnation) -> bool {
-    let without_locks = |bytes: usize| bytes.saturating_sub(kv.lock_bytes());
-    // Keys and values from a release without quotas get no reserve.
-    if predates_quotas(incarnation) && without_locks(kv.pair_bytes()) > quota {
-        return false;
-    }
-    // Unlike `pair_bytes`, this includes the times to live.
-    without_locks(kv.bytes()) <= quota.saturating_add(reserve(quota))
+/// The data that a node has found at its start. The sizes leave out locks.
+struct StoredData {
+    /// The bytes of keys and values.
+    pair_bytes: usize,
+    /// The bytes of keys, values and times to live.
+    total_bytes: usize,
+    /// Whether a release without quotas created this node's directory.
+    predates_quotas: bool,
 }
 
-/// Returns `true` if a release without quotas created this node's directory. The incarnation, the id of the directory, records the feature
-/// level of that release, and quotas came with level 3.
-fn predates_quotas(incarnation: Incarnation) -> bool {
-    !incarnation.was_created_by_release_with(Level::Three)
+impl StoredData {
+    fn of(kv: &Machine, incarnation: Incarnation) -> StoredData {
+        StoredData {
+            pair_bytes: kv.pair_bytes().saturating_sub(kv.lock_bytes()),
+            total_bytes: kv.bytes().saturating_sub(kv.lock_bytes()),
+            // The incarnation, the id of the directory, records the feature level of its release. Quotas came with level 3.
+            predates_quotas: !incarnation.was_created_by_release_with(Level::Three),
+        }
+    }
+
+    /// Returns `true` if a candidate is large enough for this data.
+    fn fits(&self, quota: usize) -> bool {
+        let room_for_pairs = if self.predates_quotas { quota } else { with_reserve(quota) };
+        self.pair_bytes <= room_for_pairs && self.total_bytes <= with_reserve(quota)
+    }
 }
