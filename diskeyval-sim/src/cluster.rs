@@ -6,6 +6,7 @@
 mod aims;
 mod byzantine;
 mod clients;
+mod crowd;
 mod cue;
 mod disks;
 mod events;

@@ -10,5 +10,7 @@ pub mod observe;
 pub mod picture;
 #[cfg(feature = "testing")]
 pub(crate) mod recorders;
+#[cfg(feature = "testing")]
+pub(crate) mod sealed;
 pub(crate) mod time;
 pub mod timeline;

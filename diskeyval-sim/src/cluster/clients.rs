@@ -52,6 +52,8 @@ pub(super) struct Client {
     connections: u64,
     /// The last of those nodes.
     node: Option<usize>,
+    /// One of its leases has ended.
+    pub(super) has_lost_lease: bool,
 }
 
 /// What happens to a client.
@@ -132,6 +134,7 @@ impl Client {
             wakes_at: None,
             connections: 0,
             node: None,
+            has_lost_lease: false,
         }
     }
 
@@ -215,6 +218,7 @@ impl World<'_> {
         let turn = ClientTurn { at, client: number, clock, connected, lost_session, leases: &leases };
         self.check(|checker| checker.client_turn(&turn));
         for (handle, valid_until) in leases {
+            self.clients[client].has_lost_lease |= valid_until.is_none();
             let valid_until = valid_until.map(|at| Duration::from_nanos(at.as_nanos()));
             self.with_program(|program, hands| program.client_lease(hands, number, handle, valid_until));
         }
@@ -465,6 +469,11 @@ impl World<'_> {
     /// Returns the node that has served a client last.
     pub(crate) fn node_of_client(&self, number: u64) -> Option<usize> {
         self.clients.iter().find(|client| client.number == number)?.node
+    }
+
+    /// Returns the node that serves a client now.
+    pub(super) fn node_serving(&self, number: u64) -> Option<usize> {
+        self.clients.iter().find(|client| client.number == number && client.engine().is_connected())?.node
     }
 
     /// Returns how many nodes have served a client, one after the other.

@@ -194,6 +194,7 @@ impl World<'_> {
         let state = if is_full { "is full" } else { "has space again" };
         self.say(&[node], || format!("the disk of {} {state}", name(node)));
         self.nodes[node].disk.set_full(is_full);
+        self.nodes[node].was_full |= is_full;
     }
 
     /// Gives the disk of a node a size, and reports that to its process.

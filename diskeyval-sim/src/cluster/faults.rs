@@ -390,11 +390,9 @@ impl World<'_> {
     pub(super) fn ask_to_stop(&mut self, node: usize, request: Request, lasting: Duration) {
         let leaves = matches!(request, Request::Leave);
         self.say(&[node], || format!("{} is asked to {}", name(node), if leaves { "leave" } else { "stop" }));
-        if leaves {
-            self.conduct.replicas.allow_fewer_copies();
-        }
         self.see_request_to_end(node);
         let this = &mut self.nodes[node];
+        this.handover.leaves |= leaves;
         this.stopping = true;
         let context = this.driver.as_ref().filter(|driver| !driver.has_ended()).map(Driver::context);
         let runs_on = |it: &&Context| it.system().runs_tasks && !it.handle().link().inbox.is_stopping();
@@ -416,6 +414,7 @@ impl World<'_> {
 
     fn send_stop(&mut self, node: usize, request: Request, lasting: Duration) {
         let handover = options::handover(&self.variants);
+        self.nodes[node].handover.asked_at.get_or_insert(self.now);
         self.nodes[node].stopped = self.nodes[node].driver.as_ref().is_some_and(Driver::has_ended);
         self.conduct.stops.is_asked(node, self.nodes[node].clock.reckon(self.now));
         let grace = self.fleet.grace.unwrap_or(handover + STOP_WITHIN);
@@ -492,6 +491,7 @@ impl World<'_> {
             self.nodes[node].thawed_at = self.now + Duration::from_secs(1);
             // It receives a request to stop only now.
             self.conduct.stops.is_asked(node, self.nodes[node].clock.reckon(self.now));
+            self.conduct.calm.is_delayed(node);
             self.note(What::Thaw { node });
             self.nodes[node].wakes_at = None;
             self.mark_ready(node);
@@ -502,12 +502,14 @@ impl World<'_> {
 
     fn set_clock_rate(&mut self, node: usize, rate: u64, lasting: Duration) {
         self.say(&[node], || format!("the clock of {} runs at {rate} of 1000", name(node)));
+        self.conduct.calm.is_delayed(node);
         self.change_clock(node, |clock, at| clock.set_rate(at, rate));
         self.undo_in(lasting, Undo::ClockRate(node));
     }
 
     fn step_clock(&mut self, node: usize, millis: i64) {
         self.say(&[node], || format!("the clock of {} jumps by {millis} ms", name(node)));
+        self.conduct.calm.is_delayed(node);
         self.change_clock(node, |clock, at| clock.step(at, millis * 1_000_000));
     }
 

@@ -1,21 +1,123 @@
-//! What the rules see of replicas that end: how long they have waited, whether another one is catching up, and their exits.
+//! What the rules see of replicas that end: the true state of their voters and successors, and their exits.
 
-use diskeyval_core::{Index, Instant};
+use core::time::Duration;
 
-use super::World;
-use crate::schedule::steps::HANDOVER;
+use diskeyval_core::inspect::Members;
+use diskeyval_core::{Incarnation, Index, Instant, NodeId};
+
+use super::{Node, Time, World};
+use crate::rules::conduct::{Ending, Rest, Surroundings};
+
+/// A node notices within this time that a link is dead, or works again.
+const NOTICE_LINK: Duration = Duration::from_secs(4);
+
+/// The members know within this time that a replica ends. It first ends its leases.
+const NOTICE_ENDING: Duration = Duration::from_secs(3);
+
+/// A member, with the incarnation that has joined.
+type Seat = (NodeId, Option<Incarnation>);
+
+/// The end of a replica, as the rules see it.
+#[derive(Clone, Copy, Default, Hash)]
+pub(super) struct Handover {
+    /// From its first turn after the request to end.
+    ending: Option<Ending>,
+    /// When its node was asked to stop or to leave.
+    pub(super) asked_at: Option<Time>,
+    /// It was asked to leave.
+    pub(super) leaves: bool,
+    /// When its log last named a successor before its deadline, whatever has become of that process.
+    named_successor_at: Option<Time>,
+    /// When its process has ended. The leader may act on its notice for a little longer.
+    pub(super) ended_at: Option<Time>,
+}
+
+/// Returns the learners, and the new voters of a change that is under way.
+fn successors(members: &Members) -> impl Iterator<Item = &Seat> {
+    let is_new = |seat: &&Seat| !members.outgoing.is_empty() && !members.outgoing.contains(seat);
+    members.learners.iter().chain(members.seats.iter().filter(is_new)).filter(|(_, bound)| bound.is_some())
+}
 
 impl World<'_> {
-    /// A node takes a turn at this time of its clock.
+    /// A node has taken a turn at this time of its clock.
     pub(super) fn see_wait(&mut self, node: usize, clock: Instant) {
-        let this = &mut self.nodes[node];
-        if this.replica.is_some()
-            && this.is_ending
-            && clock.since(*this.ending_since.get_or_insert(clock))
-                >= self.fleet.overdue_after.unwrap_or(HANDOVER / 2)
-        {
-            self.conduct.replicas.allow_fewer_copies();
+        let this = &self.nodes[node];
+        let Some(replica) = this.replica.filter(|_| this.is_ending) else { return };
+        let (grace, members) = (self.variants.grace(), this.members.as_ref());
+        let is_own = |(id, _): &Seat| *id == self.names[node];
+        let votes = members.is_some_and(|members| members.seats.iter().chain(&members.outgoing).any(is_own));
+        let around = Surroundings {
+            is_temporary: self.is_temporary(replica),
+            rest: members.map_or(Rest::Minority, |members| self.rest_beside(node, members)),
+            has_successor: votes
+                && members.into_iter().flat_map(successors).any(|seat| self.can_succeed(seat)),
+        };
+        // A voter that does not know whether its removal is committed waits for all new voters.
+        let names_successor = members.is_some_and(|members| !votes || successors(members).next().is_some());
+        let handover = &mut self.nodes[node].handover;
+        let ending = handover.ending.get_or_insert(Ending::new(clock));
+        ending.turn(clock, around, grace, self.setting.election_timeout);
+        if names_successor && around.is_temporary && !ending.is_past_deadline(clock, grace) {
+            handover.named_successor_at = Some(self.now);
         }
+    }
+
+    /// Returns the running process of a member.
+    fn process_in(&self, (id, bound): &Seat) -> Option<&Node> {
+        let mut nodes = self.nodes.iter().zip(self.names.iter());
+        nodes
+            .find(|(this, name)| *name == id && this.incarnation == *bound && this.engine().is_some())
+            .map(|(this, _)| this)
+    }
+
+    /// Returns whether a member runs or is paused, does not end, and has always had room.
+    fn can_succeed(&self, seat: &Seat) -> bool {
+        self.process_in(seat).is_some_and(|this| !this.is_ending && !this.was_full)
+    }
+
+    /// Returns the rest of the voters. While links may be down or slow, a node can take the rest for a minority.
+    fn rest_beside(&self, node: usize, members: &Members) -> Rest {
+        let is_known_to_go = |this: &Node| {
+            this.replica.is_some_and(|replica| self.is_temporary(replica))
+                && this.handover.asked_at.is_some_and(|at| self.now >= at + NOTICE_ENDING)
+        };
+        let is_sure_to_stay =
+            |this: &Node| !this.is_ending || this.replica.is_some_and(|replica| !self.is_temporary(replica));
+        let others = || members.seats.iter().filter(|(id, _)| *id != self.names[node]);
+        let is_disturbed = self.fleet.is_under_pressure || self.now < *self.disturbed_until + NOTICE_LINK;
+        if is_disturbed || !members.outgoing.is_empty() {
+            Rest::Minority
+        } else if others().all(|seat| self.process_in(seat).is_some_and(is_known_to_go)) {
+            Rest::Nobody
+        } else if others()
+            .filter_map(|seat| self.process_in(seat))
+            .filter(|this| is_sure_to_stay(this))
+            .count()
+            > members.seats.len() / 2
+        {
+            Rest::Majority
+        } else {
+            Rest::Minority
+        }
+    }
+
+    /// Returns whether a temporary replica leaves at once. Release 0.1.3 knows no other way, also not as the leader.
+    fn leaves_at_once(&self, this: &Node) -> bool {
+        let has_old_release = self.nodes.iter().any(|other| other.is_downgraded && other.engine().is_some());
+        this.handover.leaves || this.handover.asked_at.is_some() && (this.is_downgraded || has_old_release)
+    }
+
+    /// A leader has begun a change of the members.
+    pub(super) fn see_change(&mut self, members: &Members) {
+        let has_excuse = |this: &Node| {
+            let Handover { ending, ended_at, .. } = this.handover;
+            ended_at.is_none_or(|at| self.now < at + NOTICE_LINK)
+                && (self.leaves_at_once(this) || ending.is_some_and(|ending| ending.may_be_overdue))
+        };
+        let is_excused = |id: &NodeId| {
+            self.nodes.iter().zip(self.names.iter()).any(|(this, name)| name == id && has_excuse(this))
+        };
+        self.judge(self.conduct.replicas.check_change(members, is_excused));
     }
 
     /// A node has stopped by itself.
@@ -23,8 +125,11 @@ impl World<'_> {
         let this = &self.nodes[node];
         // Before the founding, and before it has read its directory, a node has no copy to hand over.
         let has_copy = this.opened && !this.has_damaged_disk && this.was_member && this.could_hand_over;
+        let has_excuse =
+            self.leaves_at_once(this) || this.handover.ending.is_some_and(|ending| ending.may_give_up);
         if let Some(members) = self.latest_members()
             && has_copy
+            && !has_excuse
             && this.replica.is_some_and(|replica| self.is_temporary(replica))
         {
             self.judge(self.conduct.replicas.check_exit(members, &(self.id(node), this.incarnation)));
@@ -34,6 +139,9 @@ impl World<'_> {
     /// The process of a node is asked to end.
     pub(super) fn see_request_to_end(&mut self, node: usize) {
         let this = &mut self.nodes[node];
+        if !this.is_ending {
+            this.handover = Handover::default();
+        }
         (this.is_ending, this.could_hand_over) = (true, this.opened && self.fleet.is_founded);
     }
 
@@ -47,12 +155,14 @@ impl World<'_> {
     }
 
     /// Returns whether a successor may have made progress within the time of a handover. A temporary replica also waits for a successor
-    /// whose disk hangs.
+    /// whose disk hangs, and until its deadline for one that is silent or dead.
     pub(crate) fn may_prolong_handover(&self, node: usize) -> bool {
-        let is_recent = |at| self.now < at + HANDOVER + self.setting.election_timeout * 4;
+        let handover = self.variants.grace().handover;
+        let is_recent = |at| self.now < at + handover + self.setting.election_timeout * 4;
         let mut staying = self.nodes.iter().filter(|this| !this.is_ending && this.engine().is_some());
         let is_temporary = self.nodes[node].replica.is_some_and(|replica| self.is_temporary(replica));
         self.variants.discovery.is_some() && is_recent(self.fleet.lag.1)
-            || is_temporary && staying.any(|this| self.now < this.disk.stalled_until() + HANDOVER / 2)
+            || is_temporary && staying.any(|this| self.now < this.disk.stalled_until() + handover / 2)
+            || self.nodes[node].handover.named_successor_at.is_some_and(is_recent)
     }
 }

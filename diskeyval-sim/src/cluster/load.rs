@@ -37,6 +37,8 @@ pub(super) enum Load {
     },
     /// A write at a replica that is ready, for the whole run.
     Steady,
+    /// The calls of a crowd of remote clients.
+    Crowd,
 }
 
 impl World<'_> {
@@ -79,6 +81,7 @@ impl World<'_> {
                 self.judge(self.conduct.replicas.check_pause(self.now));
                 self.schedule_in(STEADY_PAUSE, Due::Load(load));
             }
+            Load::Crowd => self.look_at_crowd(),
             Load::Writes { .. } | Load::Burst { .. } => {}
         }
     }

@@ -4,12 +4,13 @@ use core::time::Duration;
 use diskeyval_core::host::NodeInfo;
 
 use diskeyval_core::inspect::{Members, Vitals};
-use diskeyval_core::{Engine, EntryId, Incarnation, Input, Instant, Request, Settings};
+use diskeyval_core::{Engine, EntryId, Incarnation, Input, Request, Settings};
 use diskeyval_host::Driven;
 use diskeyval_host::simulation::Driver;
 
 use super::Unhashed;
 use super::disks::Log;
+use super::handovers::Handover;
 use super::options::Options;
 use super::pressure::Machine;
 use crate::env::clock::Clock;
@@ -40,10 +41,10 @@ pub(super) struct Node {
     pub(super) opened: bool,
     /// It was asked to stop.
     pub(super) stopping: bool,
-    /// It or its program was asked to end, whether it could have had a copy then, and the time of its first turn after that.
+    /// It or its program was asked to end, and whether it could have had a copy then.
     pub(super) is_ending: bool,
     pub(super) could_hand_over: bool,
-    pub(super) ending_since: Option<Instant>,
+    pub(super) handover: Handover,
     /// The request to stop and the time until the next start, while the program may release its locks.
     pub(super) delayed_stop: Option<(Request, Duration)>,
     /// It has stopped, but its process still runs.
@@ -58,6 +59,8 @@ pub(super) struct Node {
     pub(super) thawed_at: Time,
     /// The whole machine is down, not only the process: a dial times out instead of being refused.
     pub(super) silent: bool,
+    /// Its disk was full at some time, so its peers may believe that it still is.
+    pub(super) was_full: bool,
     /// The end of its last write was lost.
     pub(super) was_torn: bool,
     /// Its disk was damaged, so nothing is expected of its state. A node that detects the damage resets.
@@ -106,7 +109,7 @@ impl Node {
             stopping: false,
             is_ending: false,
             could_hand_over: false,
-            ending_since: None,
+            handover: Handover::default(),
             delayed_stop: None,
             stopped: false,
             last: None,
@@ -114,6 +117,7 @@ impl Node {
             frozen: false,
             thawed_at: Time(0),
             silent: false,
+            was_full: false,
             was_torn: false,
             has_damaged_disk: false,
             forces_new_cluster: false,

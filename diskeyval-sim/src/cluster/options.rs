@@ -9,8 +9,7 @@ use diskeyval_host::SettingsExt;
 use super::clients;
 use crate::schedule::plan::Setting;
 use crate::schedule::plan::extra::Scenario;
-use crate::schedule::pressure::Rush;
-use crate::schedule::steps::{HANDOVER, Variants};
+use crate::schedule::steps::Variants;
 use crate::trace::notes::name;
 
 /// What a process is started with.
@@ -51,12 +50,14 @@ pub(crate) fn limits_of(setting: &Setting, variants: &Variants) -> Limits {
     if variants.discovery.is_some() {
         (limits.max_strangers, limits.max_per_identity) = (usual.max_strangers, usual.max_per_identity);
     }
+    // Each client of a crowd may have a call at the same node.
+    limits.max_writes += variants.crowd();
     limits
 }
 
 /// Returns how long a node that is asked to stop may look for a successor.
 pub(super) fn handover(variants: &Variants) -> Duration {
-    variants.discovery.map_or(Duration::ZERO, |_| HANDOVER)
+    variants.discovery.map_or(Duration::ZERO, |_| variants.grace().handover)
 }
 
 /// The name that lists all replicas.
@@ -106,9 +107,9 @@ pub(super) fn of_replica(
     config.rpc_timeout = (config.rpc_timeout / discovery.haste).max(Duration::from_secs(1));
     if let Some(options) = &mut config.discovery {
         (options.voters, options.temporary) = (voters, is_temporary);
-        (options.replace_after, options.handover) = (discovery.patience(), HANDOVER);
-        options.stop_grace = (discovery.scenario == Scenario::Pressure)
-            .then(|| Rush::of(variants.extras.iter().copied()).grace);
+        options.replace_after = discovery.patience();
+        options.handover = variants.grace().handover;
+        options.stop_grace = variants.grace().stated;
         options.zone = zone.map(|zone| format!("zone-{zone}"));
     }
     complete(config, setting, variants, 0)

@@ -109,9 +109,15 @@ impl World<'_> {
         Duration::from_secs(bytes) / machine.shortages.disk
     }
 
-    /// Returns the longest time for which a running node waits for a silent peer.
-    pub(crate) fn longest_patience(&self) -> Duration {
-        let all = self.nodes.iter().filter_map(|this| this.engine()).map(EngineExt::patience);
-        all.fold(self.setting.election_timeout, Duration::max)
+    /// Returns whether the machine or the disk of a node is slow now.
+    pub(super) fn is_slow(&self, node: usize) -> bool {
+        let Shortages { nanos, stall, disk, .. } = self.nodes[node].machine.shortages;
+        nanos > 0 || !stall.is_zero() || disk > 0 || self.nodes[node].disk.is_slow(self.now)
+    }
+
+    /// Returns whether no running node has a reason for patience.
+    pub(crate) fn is_calm(&self) -> bool {
+        let mut running = (0..self.nodes.len()).filter(|node| self.is_up(*node));
+        running.all(|node| self.conduct.calm.is_calm(node, self.nodes[node].clock.reckon(self.now)))
     }
 }

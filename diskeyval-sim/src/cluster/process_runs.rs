@@ -109,7 +109,8 @@ impl World<'_> {
         this.frozen = false;
         this.silent = is_silent;
         (this.stopping, this.delayed_stop) = (false, None);
-        (this.is_ending, this.ending_since) = (false, None);
+        this.is_ending = false;
+        this.handover.ended_at.get_or_insert(now);
         this.inbox.clear();
         this.wakes_at = None;
         self.ready.retain(|other| *other != node);
@@ -208,7 +209,6 @@ impl World<'_> {
     /// Schedules the next wake-up of a node, unless there is an earlier one.
     pub(super) fn set_alarm(&mut self, node: usize) {
         let (deadline, this) = (self.deadline(node), &self.nodes[node]);
-        self.conduct.pressure.is_due(node, deadline);
         let Some(at) = deadline.and_then(|at| this.clock.when(at)) else { return };
         let at = at.max(Time(self.now.0 + 1));
         if this.wakes_at.is_none_or(|scheduled| scheduled > at) {

@@ -6,10 +6,11 @@
 use core::time::Duration;
 
 use diskeyval_core::inspect::Members;
-use diskeyval_core::{Address, Incarnation, Index, NodeId, Request};
+use diskeyval_core::{Address, Engine, Incarnation, Index, NodeId, Request};
 use diskeyval_host::simulation::{Signalled, node_of_superblock};
 use diskeyval_proto::internal::SmallMap;
 
+use super::crowd::Crowd;
 use super::load::Load;
 use super::process_runs::Death;
 use super::{Due, Node, Time, Undo, Unhashed, World, options};
@@ -32,8 +33,7 @@ pub(crate) struct Fleet {
     pub(crate) voters: usize,
     /// The time from a request to stop until the kill, unless that is the usual one.
     pub(crate) grace: Option<Duration>,
-    /// The time after which a replica that ends may be overdue, unless that is half of its handover.
-    pub(crate) overdue_after: Option<Duration>,
+    pub(super) crowd: Unhashed<Crowd>,
     pub(super) is_under_pressure: bool,
     /// The highest commit index at the last look, and when a replica last lacked that entry.
     pub(super) lag: Unhashed<(Index, Time)>,
@@ -172,10 +172,6 @@ impl World<'_> {
         self.say(&[node], || format!("{} speaks the protocol of release 0.1.3", name(node)));
         self.nodes[node].settings.set_highest_protocol(4);
         self.nodes[node].is_downgraded = true;
-        if self.is_temporary(replica) {
-            // That release leaves at once.
-            self.conduct.replicas.allow_fewer_copies();
-        }
     }
 
     /// Starts the process of a replica, and again whenever it ends.
@@ -308,12 +304,16 @@ impl World<'_> {
             let other = self.names.iter().position(|name| name == id);
             other.is_some_and(|other| self.environment_of(other) != Some(own))
         };
-        self.judge(self.conduct.replicas.check_members(members, is_foreign));
+        let checked = self.conduct.replicas.check_members(members, is_foreign);
+        if self.engine(node).is_some_and(Engine::is_leader) {
+            self.see_change(&members.clone());
+        }
+        self.judge(checked);
     }
 
-    /// Notes a decision of a replica, which may be the cue for the steps of the plan.
+    /// Notes a decision of a replica, which may be the cue for the steps of the plan. The reason of a leader that steps down is none.
     pub(super) fn see_decision(&mut self, node: usize, what: &str) {
-        if let Some(replica) = self.nodes[node].replica {
+        if let Some(replica) = self.nodes[node].replica.filter(|_| !what.starts_with("steps down")) {
             self.fleet.decisions.push((replica, what.into()));
             self.count_for_cue();
         }

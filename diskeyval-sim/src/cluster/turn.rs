@@ -10,9 +10,10 @@ use diskeyval_host::simulation::Output;
 use super::pressure::Work;
 use super::{World, ask_checkers};
 use crate::env::network::End;
-use crate::rules::conduct::{check_copied, check_synced};
+use crate::rules::conduct::{check_copied, check_synced, has_state};
 use crate::trace::notes::What;
 use crate::trace::observe::{Turn, incarnation};
+use crate::trace::sealed::Sealed;
 use crate::workload::tasks::Place;
 
 /// The results of one turn. The buffers are reused, so that most turns allocate nothing.
@@ -43,7 +44,6 @@ impl World<'_> {
             with_byzantine_peers.and_then(|vitals| Some((vitals, this.engine()?.metrics().quorum_lost)));
         let clock = this.clock.look(self.now);
         self.coverage.count_inputs(this.inbox.len());
-        self.conduct.pressure.begins_turn(node, clock, &this.inbox);
         scratch.output.tape = self.guests.recorders().map(|_| Default::default());
         if let Some(driver) = &mut this.driver {
             driver.context().set_time(clock);
@@ -54,13 +54,16 @@ impl World<'_> {
         {
             recorders.turn(node, (self.now, clock), &inputs, &effects, engine);
         }
-        self.see_wait(node, clock);
+        let was_calm = self.conduct.calm.was_calm(node, clock);
+        if self.is_slow(node) {
+            self.conduct.calm.is_delayed(node);
+        }
         for effect in scratch.output.effects.drain(..) {
             match effect {
                 Effect::Send { conn, bytes } => {
                     let (size, before) = (bytes.len(), scratch.words.len());
                     self.send(node, End::of(conn.0), bytes, &mut scratch.words);
-                    match self.conduct.pressure.sends(&scratch.words[before..]) {
+                    match has_state(&scratch.words[before..]) {
                         true => work.copied += size,
                         false => work.moved += size,
                     }
@@ -73,6 +76,11 @@ impl World<'_> {
                 _ => unreachable!("the driver keeps the other effects"),
             }
         }
+        // Reports about the progress of a copy are of the kind `ending`.
+        if work.copied > 0 || scratch.words.iter().any(|(_, word)| word.kind() == "ending") {
+            self.conduct.calm.sees_copy();
+        }
+        self.see_wait(node, clock);
         let halted = match scratch.output.end.take() {
             Some(StopReason::Halted(fault)) => Some(fault),
             Some(StopReason::Stopped | StopReason::Crashed) => {
@@ -84,7 +92,6 @@ impl World<'_> {
         self.note_records(node);
         self.see_what_is_durable(node);
         self.see_members(node);
-        self.conduct.pressure.asks_disk(node, scratch.ops.len());
         self.ask_disk(node, &mut scratch.ops);
         self.charge(node, work);
         if work.copied > 0 {
@@ -93,6 +100,9 @@ impl World<'_> {
         }
         if self.variants.applies_later {
             self.judge(check_copied(node, work.copied, self.nodes[node].settings.limits()));
+        }
+        if was_calm {
+            self.guests.for_each_checker(&mut |checker| checker.calm_turn_follows(Sealed));
         }
         self.watch(node, role, &scratch, halted.as_ref());
         if let Some(before) = before {

@@ -68,7 +68,6 @@ impl World<'_> {
     fn see_arrival(&mut self, from: Party, to: usize, marks: &[Mark]) {
         if let Party::Node(from) = from {
             self.conduct.leaders.arrives(from, to);
-            marks.iter().for_each(|(_, kind)| self.conduct.pressure.arrives(from, to, *kind));
         }
         let role = self.nodes[to].last.map_or(0, |vitals| vitals.role as usize);
         for (number, kind) in marks {
@@ -153,6 +152,7 @@ impl World<'_> {
                 {
                     *largest = bytes.len().max(*largest);
                 }
+                self.conduct.pressure.is_sent(to, bytes.len());
                 self.hear(end, &bytes);
                 while let Some((mark, word)) = self.next_word(end) {
                     self.see_word(node, (to, end.other()), mark, &word);

@@ -303,6 +303,14 @@ impl Disk {
         self.stalled_until
     }
 
+    /// Returns whether records may have to wait: for an operation, or for room.
+    pub(crate) fn is_slow(&self, now: Time) -> bool {
+        now <= self.stalled_until && self.stalled_until > Time(0)
+            || !self.slower.is_zero()
+            || self.is_full()
+            || self.size.is_some()
+    }
+
     pub(crate) fn set_slower(&mut self, slower: Duration) {
         self.slower = slower;
     }

@@ -183,7 +183,12 @@ impl<T: Default> Network<T> {
     pub(crate) fn round_trip(&self, from: usize, to: usize, noise: &mut Choices<'_>) -> Option<Duration> {
         let there = noise.span(self.links.delay) + self.routes.slower(from, to);
         let back = noise.span(self.links.delay) + self.routes.slower(to, from);
-        (!self.routes.is_blocked(from, to) && !self.routes.is_blocked(to, from)).then_some(there + back)
+        self.are_connected(from, to).then_some(there + back)
+    }
+
+    /// Returns whether bytes pass between two nodes in both directions.
+    pub(crate) fn are_connected(&self, one: usize, other: usize) -> bool {
+        !self.routes.is_blocked(one, other) && !self.routes.is_blocked(other, one)
     }
 
     /// Connects two endpoints without notifying them. Returns the end of the dialler.

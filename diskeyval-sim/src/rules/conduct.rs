@@ -1,7 +1,9 @@
 //! Rules about how processes behave, which need more than the [`Checker`](crate::observe::Checker) trait shows: their dials,
 //! timers and connections, and which program they run. Every run has them.
 
+mod calm;
 mod connections;
+mod endings;
 mod intruders;
 mod leaders;
 mod pace;
@@ -17,12 +19,15 @@ use diskeyval_core::NodeId;
 use diskeyval_core::inspect::Members;
 
 use crate::trace::observe::{Time, Turn, Violation};
+use calm::Calm;
+pub(crate) use calm::{MAX_PATIENCE, longest_wait};
 pub(crate) use connections::{Peer, check_close};
+pub(crate) use endings::{Ending, Rest, Surroundings};
 pub(crate) use intruders::{Intruder, Intruders};
 use leaders::Leaders;
 use pace::Pace;
 use pressure::Pressure;
-pub(crate) use pressure::check_copied;
+pub(crate) use pressure::{check_copied, has_state};
 use promises::Votes;
 pub(crate) use promises::check_synced;
 use replicas::Replicas;
@@ -35,6 +40,7 @@ pub(crate) type Checked = Result<(), Violation>;
 /// The checkers.
 #[derive(Clone, Hash)]
 pub(crate) struct Conduct {
+    pub(crate) calm: Calm,
     pub(crate) pace: Pace,
     pub(crate) pressure: Pressure,
     pub(crate) votes: Votes,
@@ -49,8 +55,9 @@ impl Conduct {
     /// A node that is asked to stop may take `handover` to find a successor first. That is zero without discovery.
     pub(crate) fn new(election_timeout: Duration, handover: Duration) -> Conduct {
         Conduct {
+            calm: Calm::new(election_timeout),
             pace: Pace::default(),
-            pressure: Pressure::new(election_timeout),
+            pressure: Pressure::default(),
             votes: Votes::default(),
             upgrades: Upgrades::new(election_timeout, !handover.is_zero()),
             leaders: Leaders::new(election_timeout),
@@ -62,6 +69,7 @@ impl Conduct {
 
     /// Adds a node, which gets the next number.
     pub(crate) fn add_node(&mut self) {
+        self.calm.add_node();
         self.pace.add_node();
         self.pressure.add_node();
         self.votes.add_node();
@@ -73,12 +81,13 @@ impl Conduct {
     /// A node starts, with the program of the release before if it `is_old`.
     pub(crate) fn started(&mut self, at: Time, node: usize, is_old: bool) {
         self.pace.started(at, node);
+        self.pressure.started(node);
         self.upgrades.started(at, node, is_old);
     }
 
     pub(crate) fn crashed(&mut self, node: usize) {
         self.pace.crashed(node);
-        self.pressure.crashed(node);
+        self.calm.crashed(node);
         self.leaders.crashed(node);
     }
 
@@ -90,7 +99,9 @@ impl Conduct {
         names: &[NodeId],
         members: Option<&Members>,
     ) -> Checked {
-        let leads = self.leaders.turn(turn, names, members);
-        leads.and(self.upgrades.turn(turn, has_led, names)).and(self.pressure.turn(turn, members))
+        self.calm.turn(turn, members);
+        self.pressure.turn(turn);
+        let leads = self.leaders.turn(turn, names, members, self.calm.is_calm(turn.node, turn.clock));
+        leads.and(self.upgrades.turn(turn, has_led, names))
     }
 }

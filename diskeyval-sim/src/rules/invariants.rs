@@ -30,6 +30,7 @@ use diskeyval_core::{
 
 use crate::trace::notes::name;
 use crate::trace::observe::{Checker, ClientTurn, Time, Turn, Violation, Wrong};
+use crate::trace::sealed::Sealed;
 use clusters::{Cluster, Clusters};
 use delays::Delays;
 use expiry::Expiry;
@@ -385,6 +386,10 @@ impl Checker for Invariants {
         self.expiry.iter_mut().for_each(Expiry::add_node);
         self.disks.push(Disk::default());
         Ok(())
+    }
+
+    fn calm_turn_follows(&mut self, _: Sealed) {
+        self.expiry.iter_mut().for_each(Expiry::calm_turn_follows);
     }
 
     fn copied(&mut self, _: Time, from: usize, to: usize) -> Result<(), Violation> {

@@ -6,11 +6,14 @@ mod aftermath;
 mod clones;
 mod endings;
 mod events;
+mod failovers;
 mod fleets;
+mod graces;
 mod mishaps;
 mod names;
 mod pressure;
 mod scenarios;
+mod slow_copies;
 mod votes;
 
 use core::time::Duration;
@@ -24,7 +27,7 @@ use super::run::{RECONNECT, finish_replicas};
 use crate::cluster::{Environment, World};
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::extra::Scenario;
-use crate::schedule::steps::{Discovery, HANDOVER, MAX_MEMBERS, VOTERS};
+use crate::schedule::steps::{Discovery, MAX_MEMBERS, VOTERS};
 use crate::trace::notes::name;
 use crate::trace::observe::{Time, Violation};
 
@@ -136,9 +139,22 @@ impl Platform<'_, '_> {
 
     /// Waits until the processes of replicas that were asked to end have exited.
     fn await_exits(&mut self, replicas: &[usize]) -> Checked {
-        let have_exited =
-            |platform: &mut Self| Ok(replicas.iter().all(|replica| platform.engine(*replica).is_none()));
-        self.wait(HANDOVER + SECOND, MS * 10, "replicas end within 11 s", have_exited)
+        let (began, limit) = (self.world.now, self.world.variants.grace().handover + SECOND);
+        // Beside a dead learner, a temporary voter waits until its deadline, and then for a handover.
+        let is_settled = |platform: &mut Self| {
+            let may_go_on =
+                |replica: usize| platform.world.may_prolong_handover(platform.world.node_of(replica));
+            Ok(replicas.iter().all(|replica| {
+                platform.engine(*replica).is_none() || may_go_on(*replica) && platform.is_late(began, limit)
+            }))
+        };
+        self.wait(limit, MS * 10, "replicas end within their handover", is_settled)?;
+        let deadline = self.world.variants.grace().deadline();
+        self.wait(deadline, MS * 10, "replicas end after their deadline", |it| Ok(it.have_exited(replicas)))
+    }
+
+    fn have_exited(&self, replicas: &[usize]) -> bool {
+        replicas.iter().all(|replica| self.engine(*replica).is_none())
     }
 
     fn delete_all(&mut self, replicas: &[usize]) {

@@ -26,6 +26,7 @@ use diskeyval_core::{
 };
 
 use crate::cluster::{DRIFT, State, Watchers, World, limits_of, node_id};
+use crate::rules::conduct::longest_wait;
 use crate::rules::invariants::Invariants;
 use crate::schedule::plan::extra::ExtraSetting;
 use crate::schedule::plan::{Plan, Rest};
@@ -37,6 +38,7 @@ use crate::workload::caught;
 use crate::workload::clients::Clients;
 use crate::workload::procedures::Procedures;
 use crate::workload::program::Program;
+pub(super) use leaders::MOST_TERMS;
 
 /// The result of a run.
 #[derive(Debug)]
@@ -205,6 +207,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
         None => (core.clone(), highest_term(world, &everybody(world))),
         Some(_) => (the_members(world, &bounds)?, highest_term(world, &core)),
     };
+    leaders::one_is_elected(world, &core, &bounds)?;
     must(
         world,
         "V1",
@@ -337,7 +340,9 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             | ExtraSetting::Uplink { .. }
             | ExtraSetting::DiskRate { .. }
             | ExtraSetting::Rush { .. }
-            | ExtraSetting::Drain { .. } => {}
+            | ExtraSetting::Drain { .. }
+            | ExtraSetting::Grace { .. }
+            | ExtraSetting::Crowd { .. } => {}
         }
     }
     quota::work_goes_on_at_the_quota(world, core, bounds)
@@ -365,6 +370,10 @@ fn the_members(world: &mut World<'_>, bounds: &Bounds) -> Result<Vec<usize>, Vio
 struct Bounds {
     /// Twice the longest election timeout that a node draws.
     election: Duration,
+    /// The time for one election.
+    wait: Duration,
+    founding: Duration,
+    /// The time until all nodes follow a leader, and are admitted.
     leader: Duration,
     /// The voters change in two steps, and a node that lost contact in the first may have to be left out
     /// again.
@@ -377,15 +386,16 @@ impl Bounds {
     fn new(world: &World<'_>, unfounded: bool) -> Bounds {
         let setting = &*world.setting;
         let election = setting.election_timeout * 2;
-        // The faults may have made nodes more patient, as far as V21 allows.
-        let patient_election = world.longest_patience() * 2;
+        let wait = longest_wait(setting.election_timeout, world.is_calm());
         let trip = (setting.delay.1 + setting.disk.1) * 2;
         let founding = if unfounded { FOUNDING } else { Duration::ZERO };
         // A node outside the core may become leader just after one of its connections broke without notice.
         let reconnect = if setting.rest == Rest::Flapping { RECONNECT } else { Duration::ZERO };
         Bounds {
             election,
-            leader: patient_election * 10 + founding,
+            wait: wait + setting.election_timeout * leaders::MAX_EXTRA_TIMEOUTS + trip * 4,
+            founding,
+            leader: wait * 3 + election * 7 + founding,
             members: election * 20,
             request: election * 2 + trip * 4 + reconnect,
             converged: election * 20,

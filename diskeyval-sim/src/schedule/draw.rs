@@ -10,6 +10,7 @@ mod moments;
 pub(crate) mod programs;
 mod replicas;
 mod scenarios;
+mod stops;
 
 use core::ops::Range;
 use core::time::Duration;
@@ -35,6 +36,9 @@ pub(crate) const WITH_DISCOVERY: Range<u64> = 1 << 63..(1 << 63) + (1 << 61);
 /// The seeds of the runs under pressure.
 pub(crate) const UNDER_PRESSURE: Range<u64> = WITH_DISCOVERY.end..WITH_DISCOVERY.end + (1 << 60);
 
+/// The seeds of the runs with stops and failovers.
+pub(crate) const WITH_STOPS: Range<u64> = UNDER_PRESSURE.end..UNDER_PRESSURE.end + (1 << 60);
+
 /// Options that are not drawn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wishes {
@@ -56,6 +60,11 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     let mut choices = Choices::from_seed(seed);
     if UNDER_PRESSURE.contains(&seed) {
         return replicas::draw_pressure(&mut choices, wishes);
+    }
+    if WITH_STOPS.contains(&seed) {
+        let mut plan = stops::draw(&mut choices, wishes);
+        budget::limit_leases(&mut plan);
+        return plan;
     }
     let begins_at = |first: u64| (first..2 * first).contains(&seed);
     let mut plan = if begins_at(FIRST_WITH_PROGRAMS) {
@@ -468,7 +477,7 @@ mod tests {
     #[test]
     fn every_plan_is_possible_and_in_order() {
         for seed in 0..300 {
-            for draw in [draw, load::draw, replicas::draw] {
+            for draw in [draw, load::draw, replicas::draw, stops::draw] {
                 let plan = draw(&mut Choices::from_seed(seed), &Wishes::default());
                 assert_eq!(plan.check(), Ok(()), "seed {seed}");
                 assert!(plan.deeds.is_sorted_by_key(|deed| deed.at));

@@ -12,6 +12,7 @@ use super::plan::extra::{Extra, ExtraFault, ExtraSetting, Scenario};
 use super::plan::{
     Ask, Deed, Disturbance, ENDS_PROCESS, HOLDS, Plan, Setting, TIMES_OUT, Target, Targets, What,
 };
+use crate::schedule::pressure::Rush;
 
 /// A request or a fault, with its time.
 #[derive(Clone, Debug)]
@@ -370,8 +371,24 @@ pub(crate) const VOTERS: usize = 3;
 /// The most replicas that are members. Further ones are observers.
 pub(crate) const MAX_MEMBERS: usize = VOTERS + 7;
 
-/// How long a replica that ends may wait for a successor.
+/// How long a replica that ends may wait for a successor, unless the plan says otherwise.
 pub(crate) const HANDOVER: Duration = Duration::from_secs(10);
+
+/// The times of replicas that end. [`ExtraSetting::Grace`] describes the fields.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Grace {
+    pub(crate) handover: Duration,
+    pub(crate) stated: Option<Duration>,
+    pub(crate) real: Option<Duration>,
+}
+
+impl Grace {
+    /// Returns the time from the signal until a voter is overdue in any case.
+    pub(crate) fn deadline(self) -> Duration {
+        let stated = self.stated.unwrap_or(self.handover);
+        stated.saturating_sub(self.handover.min(stated / 2))
+    }
+}
 
 /// The default of [`ExtraSetting::Patience`]. A test can sleep until a key of an hour has expired.
 pub(crate) const PATIENCE: (u32, u32) = (60, 65 * 60);
@@ -404,7 +421,7 @@ impl Discovery {
 
     /// Returns the number of voters that the replicas want.
     pub(crate) fn voters(self) -> usize {
-        if self.scenario == Scenario::Alone { 1 } else { VOTERS }
+        if matches!(self.scenario, Scenario::Alone | Scenario::SoleVoter) { 1 } else { VOTERS }
     }
 
     /// Returns both the grace period of a founding and the time after which a silent member is replaced.
@@ -449,7 +466,7 @@ impl Variants {
             outside_clients: Plan::outside_clients(&plan.deeds),
             may_have_two_clusters: plan.parts(),
             applies_later: !variant.is_multiple_of(7)
-                || Discovery::of(plan).is_some_and(|it| it.scenario == Scenario::Pressure),
+                || Discovery::of(plan).is_some_and(|it| it.scenario >= Scenario::Pressure),
             wants_events: variant % 3 != 1,
             may_stay_old: variant.is_multiple_of(2),
             priorities: (variant % 5 == 2).then_some(variant / 5),
@@ -474,6 +491,31 @@ impl Variants {
         });
         let (awake, asleep) = set.unwrap_or(PATIENCE);
         (Duration::from_secs(awake.into()), Duration::from_secs(asleep.into()))
+    }
+
+    /// Returns the times of replicas that end.
+    pub(crate) fn grace(&self) -> Grace {
+        let seconds = |count: u32| (count > 0).then(|| Duration::from_secs(count.into()));
+        let set = self.extras.iter().rev().find_map(|setting| match *setting {
+            ExtraSetting::Grace { handover, stated, real } => {
+                Some(Grace { handover: seconds(handover)?, stated: seconds(stated), real: seconds(real) })
+            }
+            _ => None,
+        });
+        set.unwrap_or_else(|| {
+            let is_under_pressure = self.discovery.is_some_and(|it| it.scenario == Scenario::Pressure);
+            let grace = is_under_pressure.then(|| Rush::of(self.extras.iter().copied()).grace);
+            Grace { handover: HANDOVER, stated: grace, real: grace }
+        })
+    }
+
+    /// Returns the number of remote clients that wait at one node.
+    pub(crate) fn crowd(&self) -> usize {
+        let set = self.extras.iter().rev().find_map(|setting| match *setting {
+            ExtraSetting::Crowd { clients } => Some(clients as usize),
+            _ => None,
+        });
+        set.unwrap_or(0)
     }
 
     /// Returns the quota of a node.

@@ -117,6 +117,10 @@ pub trait Checker {
         Ok(())
     }
 
+    /// The node of the next turn has had no reason for patience.
+    #[doc(hidden)]
+    fn calm_turn_follows(&mut self, _: super::sealed::Sealed) {}
+
     /// A node has taken a turn.
     fn turn(&mut self, turn: &Turn<'_>) -> Result<(), Violation> {
         let _ = turn;

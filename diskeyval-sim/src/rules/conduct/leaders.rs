@@ -1,12 +1,12 @@
-//! V6 and V9: a leader steps down without a majority, and gives up a transfer in time. Time is measured by its own clock.
+//! V6 and V9: a leader steps down without a majority, a sole voter never does, and a leader gives up a transfer in time. Time is
+//! measured by its own clock.
 
 use core::time::Duration;
 
 use diskeyval_core::inspect::Members;
-use diskeyval_core::{Instant, NodeId, RoleName};
-use diskeyval_proto::internal::EngineExt;
+use diskeyval_core::{Instant, NodeId, RoleName, Term};
 
-use super::Checked;
+use super::{Checked, MAX_PATIENCE};
 use crate::trace::notes::name;
 use crate::trace::observe::{Turn, Violation};
 
@@ -19,6 +19,8 @@ pub(crate) struct Leaders {
 #[derive(Clone, Default, Hash)]
 struct Node {
     leads_since: Option<Instant>,
+    /// The term of its last turn.
+    term: Term,
     /// Since when it has been handing over leadership, and the number of that transfer.
     hands_over: Option<(Instant, u64)>,
     /// The nodes from which something has arrived that it has not handled yet, in order.
@@ -48,21 +50,41 @@ impl Leaders {
         }
     }
 
-    pub(super) fn turn(&mut self, turn: &Turn<'_>, names: &[NodeId], members: Option<&Members>) -> Checked {
+    pub(super) fn turn(
+        &mut self,
+        turn: &Turn<'_>,
+        names: &[NodeId],
+        members: Option<&Members>,
+        is_calm: bool,
+    ) -> Checked {
         let this = &mut self.nodes[turn.node];
         for from in this.arrived.drain(..) {
             this.last_contact.resize(this.last_contact.len().max(from + 1), None);
             this.last_contact[from] = Some(turn.clock);
         }
         let leads = turn.vitals.role == RoleName::Leader;
+        let has_stepped_down = this.leads_since.is_some() && !leads && this.term == turn.vitals.term;
+        this.term = turn.vitals.term;
+        if has_stepped_down {
+            check_step_down(turn, &names[turn.node])?;
+        }
         this.leads_since = this.leads_since.filter(|_| leads).or(leads.then_some(turn.clock));
         let transfer = this.ends_transfer(turn, self.election_timeout);
-        // A leader steps down when its patience is over, which V21 bounds. The check allows twice that.
-        transfer.and(
-            members
-                .map_or(Ok(()), |members| this.has_quorum(turn, names, members, turn.engine.patience() * 2)),
-        )
+        // The check allows twice the patience, since a turn may come late.
+        let limit = self.election_timeout * 2 * if is_calm { 1 } else { MAX_PATIENCE };
+        transfer.and(members.map_or(Ok(()), |members| this.has_quorum(turn, names, members, limit)))
     }
+}
+
+/// Checks that another voter can lead in the place of a leader that has stepped down by itself.
+fn check_step_down(turn: &Turn<'_>, id: &NodeId) -> Checked {
+    let is_sole_voter = |members: Members| {
+        members.outgoing.is_empty() && matches!(&members.seats[..], [(voter, _)] if voter == id)
+    };
+    if turn.engine.members().is_some_and(is_sole_voter) {
+        return Err(Violation::new("V6", format!("the sole voter {} steps down", name(turn.node))));
+    }
+    Ok(())
 }
 
 impl Node {

@@ -17,8 +17,6 @@ pub(crate) struct Replicas {
     last_write: Option<Time>,
     /// The number of voters that must have the data.
     voters: usize,
-    /// A replica was asked to leave, or has waited for half of its handover.
-    may_shrink: bool,
     /// The id of a directory that runs twice.
     copied: Option<NodeId>,
     /// A leader cannot know that a blank replica is of another environment. So it may offer it a place, but the replica refuses.
@@ -39,13 +37,10 @@ impl Replicas {
         self.voters = voters;
     }
 
-    /// Checks the voluntary exit of a replica whose data goes with it.
+    /// Checks the voluntary exit of a replica whose data goes with it, and that has no excuse.
     pub(crate) fn check_exit(&self, members: &Members, seat: &(NodeId, Option<Incarnation>)) -> Checked {
         // Nobody can succeed the only replica of a name.
-        if members.seats.contains(seat)
-            && (2..=self.voters).contains(&members.seats.len())
-            && !self.may_shrink
-        {
+        if members.seats.contains(seat) && (2..=self.voters).contains(&members.seats.len()) {
             return Err(Violation::new(
                 "A5",
                 format!("the voter {} takes its copy away before its time", seat.0),
@@ -54,8 +49,16 @@ impl Replicas {
         Ok(())
     }
 
-    pub(crate) fn allow_fewer_copies(&mut self) {
-        self.may_shrink = true;
+    /// Checks a change of the voters that a leader has begun. `has_excuse` says whether a voter leaves, or may be overdue.
+    pub(crate) fn check_change(&self, members: &Members, has_excuse: impl Fn(&NodeId) -> bool) -> Checked {
+        let loses_copy = members.seats.len() < members.outgoing.len().min(self.voters);
+        if loses_copy && !members.outgoing.iter().any(|(id, _)| has_excuse(id)) {
+            let voters: Vec<&NodeId> = members.seats.iter().map(|(id, _)| id).collect();
+            let what =
+                format!("the next voters are {voters:?}, although no voter leaves, or has waited for long");
+            return Err(Violation::new("A5", what));
+        }
+        Ok(())
     }
 
     pub(crate) fn set_copied(&mut self, id: Option<NodeId>) {
@@ -78,14 +81,7 @@ impl Replicas {
 
     /// Checks the members in the log of a replica. `is_foreign` says whether an id belongs to another environment.
     pub(crate) fn check_members(&self, members: &Members, is_foreign: impl Fn(&NodeId) -> bool) -> Checked {
-        let voters: Vec<&NodeId> = members.seats.iter().map(|(id, _)| id).collect();
-        if voters.len() < self.voters && !self.may_shrink {
-            return Err(Violation::new(
-                "A5",
-                format!("the voters are {voters:?}, although nobody has left, or waited for long"),
-            ));
-        }
-        if self.copied.as_ref().is_some_and(|copied| voters.contains(&copied)) {
+        if members.seats.iter().any(|(id, _)| Some(id) == self.copied.as_ref()) {
             return Err(Violation::new("A4", "an id that two processes have is promoted"));
         }
         let learners =

@@ -8,6 +8,7 @@ use diskeyval_proto::internal::SmallMap;
 
 use super::clients::Clients;
 use super::findings::Findings;
+use crate::rules::conduct::MAX_PATIENCE;
 use crate::trace::notes::name;
 use crate::trace::observe::{ClientTurn, Turn};
 
@@ -15,8 +16,10 @@ use crate::trace::observe::{ClientTurn, Turn};
 pub(super) struct Expiry {
     /// The longest time that nodes can have counted, one continuing where another has stopped.
     counted: Duration,
-    /// One turn counts for no more than this.
-    most: Duration,
+    /// A turn of a calm node counts for no more than this, and any other turn for no more than the longest patience.
+    election_timeout: Duration,
+    /// The node of the next turn is calm.
+    is_calm: bool,
     /// Whether the clocks of nodes are equal enough for them to rely on leases.
     has_even_clocks: bool,
     nodes: Vec<Node>,
@@ -44,7 +47,7 @@ impl Expiry {
     pub(super) fn new(nodes: usize, election_timeout: Duration, has_even_clocks: bool) -> Expiry {
         let nodes = vec![Node::default(); nodes];
         let clients = SmallMap::new();
-        Expiry { counted: Duration::ZERO, most: election_timeout, has_even_clocks, nodes, clients }
+        Expiry { counted: Duration::ZERO, election_timeout, is_calm: false, has_even_clocks, nodes, clients }
     }
 
     pub(super) fn add_node(&mut self) {
@@ -75,11 +78,16 @@ impl Expiry {
         self.clients.remove(&client);
     }
 
+    pub(super) fn calm_turn_follows(&mut self) {
+        self.is_calm = true;
+    }
+
     /// Notes the time of a turn, and which leases its node has now.
     pub(super) fn turn(&mut self, turn: &Turn<'_>) {
+        let most = self.election_timeout * if core::mem::take(&mut self.is_calm) { 1 } else { MAX_PATIENCE };
         let node = &mut self.nodes[turn.node];
         let (since, from) = node.last.map_or((Duration::ZERO, self.counted), |(last, counted)| {
-            (turn.clock.since(last).min(self.most), counted)
+            (turn.clock.since(last).min(most), counted)
         });
         self.counted = self.counted.max(from + since);
         node.last = Some((turn.clock, self.counted));

@@ -14,7 +14,7 @@ use crate::trace::observe::Violation;
 use crate::workload::program::BUDGET;
 
 /// The size of a value.
-const SIZE: u32 = 8 << 10;
+pub(super) const SIZE: u32 = 8 << 10;
 
 /// The writes of a second in a burst, and its seconds.
 const BURST: (u32, u32) = (30, 6);
@@ -34,6 +34,9 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.fill(&old, keys, rush.expiry)?;
 
     let (term, has_faults) = (platform.highest_term(), platform.world.plans_faults());
+    let state = platform.state_bytes();
+    platform.world.gather_crowd(platform.world.node_of(old[0]));
+    platform.world.let_crowd_call(SECOND * 20);
     platform.world.set_pressure(true);
     platform.run_for(SECOND)?;
     platform.world.cue_steps();
@@ -79,9 +82,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         }
     }
     if platform.world.setting.log_bytes / 2 > bytes as usize && !has_faults {
-        for replica in &new {
-            platform.world.conduct.pressure.check_states(platform.world.node_of(*replica), terms)?;
-        }
+        platform.check_received(&new, state, term)?;
     }
     let shortages = [worst.nanos > 0, !worst.stall.is_zero(), worst.uplink > 0, worst.disk > 0];
     let events = [rush.joiners > 0, rush.drain > 0, rush.expiry > 0, rush.burst, has_faults];
@@ -102,7 +103,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
 
 impl Platform<'_, '_> {
     /// Writes a state that only a snapshot can bring to a new replica, and keys that expire a few seconds later.
-    fn fill(&mut self, voters: &[usize], keys: u32, expiring: u32) -> Checked {
+    pub(super) fn fill(&mut self, voters: &[usize], keys: u32, expiring: u32) -> Checked {
         let writer = self.world.node_of(voters[0]);
         for key in 0..keys {
             self.world.write_value(writer, key as usize, SIZE as usize);
@@ -118,7 +119,24 @@ impl Platform<'_, '_> {
         self.run_for(SECOND / 2)
     }
 
-    fn highest_term(&self) -> u64 {
+    /// Returns the size of the largest state that a replica has.
+    pub(super) fn state_bytes(&self) -> usize {
+        let engines = self.world.running(0).into_iter().filter_map(|replica| self.engine(replica));
+        engines.map(|engine| engine.status().state_bytes).max().unwrap_or(0)
+    }
+
+    /// V22 for replicas that have started since there was a state of `state` bytes in `term`.
+    pub(super) fn check_received(&self, replicas: &[usize], state: usize, term: u64) -> Checked {
+        let state = state.max(self.state_bytes());
+        let compact_every = usize::try_from(self.world.setting.compact_every).expect("small");
+        let new_terms = usize::try_from(self.highest_term().saturating_sub(term)).expect("few");
+        for node in replicas.iter().map(|replica| self.world.node_of(*replica)) {
+            self.world.conduct.pressure.check_received(node, state, compact_every, new_terms)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn highest_term(&self) -> u64 {
         let terms = self.world.places().into_iter().filter_map(|node| self.world.vitals(node));
         terms.map(|vitals| vitals.term.0).max().unwrap_or(0)
     }
@@ -151,12 +169,9 @@ impl Platform<'_, '_> {
         } else {
             self.run_for(SECOND * 2)?;
         }
-        let grace = Rush::of(self.world.variants.extras.iter().copied()).grace;
-        self.world.fleet.grace = Some(grace);
-        self.world.fleet.overdue_after = (!has_faults).then_some(grace.saturating_sub(HANDOVER / 2));
+        self.world.fleet.grace = self.world.variants.grace().real;
         self.stop_within(ending, MS * 100)?;
-        let have_exited =
-            |platform: &mut Self| Ok(ending.iter().all(|replica| platform.engine(*replica).is_none()));
+        let have_exited = |platform: &mut Self| Ok(platform.have_exited(ending));
         self.wait(limit + HANDOVER * 2, MS * 100, "the voters hand over", have_exited)?;
         self.world.fleet.grace = None;
         // After a fault, a voter whose directory lasts may have kept its vote.

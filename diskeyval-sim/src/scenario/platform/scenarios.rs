@@ -8,7 +8,8 @@ use diskeyval_proto::internal::SmallSort;
 
 use super::fleets::Rollout;
 use super::{
-    Checked, MS, Platform, SECOND, clones, endings, events, fleets, mishaps, names, pressure, votes,
+    Checked, MS, Platform, SECOND, clones, endings, events, failovers, fleets, graces, mishaps, names,
+    pressure, slow_copies, votes,
 };
 use crate::cluster::{Environment, World};
 use crate::env::dns::Listing;
@@ -42,6 +43,11 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         Scenario::Upgrade => fleets::upgrade(platform),
         Scenario::Events => events::run(platform),
         Scenario::Pressure => pressure::run(platform),
+        Scenario::Failover => failovers::failover(platform),
+        Scenario::SoleVoter => failovers::sole_voter(platform),
+        Scenario::OrderlyRestart => graces::orderly_restart(platform),
+        Scenario::Handover => graces::handover(platform),
+        Scenario::SlowCopy => slow_copies::run(platform),
         Scenario::Alone => fleets::alone(platform),
     }
 }

@@ -1,5 +1,5 @@
-//! V5, V6, V8 and V12: a cluster without faults needs few terms to elect a leader, and keeps it, unless another member is
-//! preferred.
+//! V1, V5, V6, V8 and V12: a cluster without faults needs little time and few terms to elect a leader, and keeps it, unless another
+//! member is preferred.
 
 use core::time::Duration;
 
@@ -12,10 +12,29 @@ use crate::trace::notes::name;
 use crate::trace::observe::Violation;
 
 /// The number of terms that the core may need until it has settled.
-const MOST_TERMS: u64 = 3;
+pub(crate) const MOST_TERMS: u64 = 3;
 
 /// How often in a hundred election timeouts a transfer to a preferred member with flapping links may cost the leader its term.
 const MOST_FAILED_TRANSFERS: u32 = 2;
+
+/// The election timeouts by which a node that should not lead delays its elections.
+pub(super) const MAX_EXTRA_TIMEOUTS: u32 = 4;
+
+/// Checks that there is a leader after one wait, and one more for each term that has had a split vote. V5 limits those.
+pub(super) fn one_is_elected(
+    world: &mut World<'_>,
+    core: &[usize],
+    bounds: &Bounds,
+) -> Result<(), Violation> {
+    let mut within = bounds.wait + bounds.founding;
+    for _ in 0..MOST_TERMS + 2 {
+        let term = highest_term(world, core);
+        let has_moved = |world: &World<'_>| world.leader().is_some() || highest_term(world, core) > term;
+        must(world, "V1", within, "the surviving majority holds no election", has_moved)?;
+        within = bounds.wait;
+    }
+    Ok(())
+}
 
 /// Checks how many terms the core has needed. A preferred leader begins one more, and a failed attempt another.
 pub(super) fn needed_few_terms(world: &World<'_>, grown: u64) -> Result<(), Violation> {

@@ -13,9 +13,9 @@ use super::{
 use crate::schedule::choice::Choices;
 use crate::schedule::disasters::{is_disaster, soften};
 use crate::schedule::faults::Fault;
-use crate::schedule::plan::extra::{ExtraFault, ExtraSetting, Scenario};
+use crate::schedule::plan::extra::{Extra, ExtraFault, ExtraSetting, Scenario};
 use crate::schedule::plan::{Deed, Plan, Setting, What};
-use crate::schedule::pressure::LONG_GRACE;
+use crate::schedule::pressure::{LONG_GRACE, Rush};
 use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
 
 pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
@@ -24,19 +24,29 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     if choices.chance(1, 4) {
         (plan, for_programs) = draw_scenario(choices, wishes, Scenario::Events);
     }
-    if is_disaster(&plan) && !choices.chance(1, 6) {
-        // Some events are a disaster without any fault, and other noise draws other events.
-        let mut variants = (0..100).map(|step| {
-            let setting = Setting { noise: plan.setting.noise + step, ..plan.setting.clone() };
-            soften(Plan { setting, deeds: plan.deeds.clone() })
-        });
-        plan = variants.find(|soft| !is_disaster(soft)).unwrap_or(plan);
-    }
+    plan = mostly_without_disaster(choices, plan);
     if let Some(wishes) = for_programs { programs::with_programs(plan, &wishes) } else { plan }
 }
 
+/// Turns five of six disasters into plans that are none.
+pub(super) fn mostly_without_disaster(choices: &mut Choices<'_>, plan: Plan) -> Plan {
+    if !is_disaster(&plan) || choices.chance(1, 6) {
+        return plan;
+    }
+    // Some events are a disaster without any fault, and other noise draws other events.
+    let mut variants = (0..100).map(|step| {
+        let setting = Setting { noise: plan.setting.noise + step, ..plan.setting.clone() };
+        soften(Plan { setting, deeds: plan.deeds.clone() })
+    });
+    variants.find(|soft| !is_disaster(soft)).unwrap_or(plan)
+}
+
 /// Returns a plan, and the wishes for its programs if it should get some.
-fn draw_scenario(choices: &mut Choices<'_>, wishes: &Wishes, scenario: Scenario) -> (Plan, Option<Wishes>) {
+pub(super) fn draw_scenario(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    scenario: Scenario,
+) -> (Plan, Option<Wishes>) {
     let drawn = match scenario {
         Scenario::Events if choices.chance(1, 50) => choices.between(15, 25),
         Scenario::Events if choices.chance(1, 6) => choices.between(7, 14),
@@ -168,8 +178,34 @@ pub(super) fn draw_pressure(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan 
         deeds.truncate(before + 1);
     }
     deeds.retain(|deed| deed.at < setting.hostile);
+    if choices.chance(1, 3) {
+        make_harsher(choices, &mut deeds);
+    }
     deeds.small_sort_by_key(|deed| deed.at);
     soften(Plan { setting, deeds })
+}
+
+/// Gives uplinks queues of up to 1.5 s and hosts stalls of up to 900 ms, and may add a crowd of clients.
+fn make_harsher(choices: &mut Choices<'_>, deeds: &mut Vec<Deed>) {
+    let Rush { joiners, drain, burst, .. } = Rush::of(ExtraSetting::all_of(deeds));
+    let busy_connections = ((joiners + drain).min(7) + 2 * usize::from(burst)).max(1) as u64;
+    for deed in deeds.iter_mut() {
+        match Extra::unpack(&deed.what) {
+            Some(Extra::Setting(ExtraSetting::Uplink { replica, rate, .. })) => {
+                let bytes = u64::from(rate) * choices.between(500, 1_500) / 1_000;
+                let queue = u32::try_from(bytes / busy_connections).expect("small");
+                *deed = ExtraSetting::Uplink { replica, rate, queue }.deed();
+            }
+            Some(Extra::Setting(ExtraSetting::BusyHost { replica, .. })) => {
+                let stall = Duration::from_millis(choices.between(400, 900));
+                *deed = ExtraSetting::BusyHost { replica, stall }.deed();
+            }
+            _ => {}
+        }
+    }
+    if choices.chance(1, 4) {
+        deeds.push(ExtraSetting::Crowd { clients: *choices.pick(&[5, 5, 70, 200]) }.deed());
+    }
 }
 
 /// Draws a rollout for the program of a user.
@@ -187,7 +223,7 @@ pub(super) fn draw_rollout(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
     Plan { setting, deeds }
 }
 
-fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes, replicas: usize) -> Setting {
+pub(super) fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes, replicas: usize) -> Setting {
     let (longest, slowest) =
         (*choices.pick(&[1_000, 3_000, 15_000]), *choices.pick(&[100, 1_000, 3_000, 15_000]));
     let skews =

@@ -125,13 +125,18 @@ kinds! {
         /// Under pressure, the program of a replica keeps stopping its node, for up to `stall`.
         BusyHost = "busy-host" { replica: u32, stall: Duration [SHORT] },
         /// Under pressure, the connections of a replica share `rate` bytes a second. Each busy one has `queue` bytes before the others.
-        Uplink = "uplink" { replica: u32, rate: u32 [50_000..=u32::MAX], queue: u32 [0..=64 << 10] },
+        Uplink = "uplink" { replica: u32, rate: u32 [50_000..=u32::MAX], queue: u32 [0..=1 << 20] },
         /// Under pressure, the disk of a replica stores `rate` bytes a second.
         DiskRate = "disk-rate" { replica: u32, rate: u32 [100_000..=u32::MAX] },
         /// In the scenario `pressure`, so many `joiners` start, so many keys expire, and writes may come in a `burst`.
         Rush = "rush" { joiners: u32 [0..=7], expiry: u32 [0..=20_000], burst: bool },
         /// In the scenario `pressure`, so many `voters` hand over to successors, and are killed after `grace` seconds.
         Drain = "drain" { voters: u32 [0..=3], grace: u32 [10..=3_600] },
+        /// With discovery, replicas have a `handover` and a `stated` grace of so many seconds. In the scenarios `handover` and
+        /// `orderly-restart`, the platform kills them after the `real` grace. 0 is the default of both.
+        Grace = "grace" { handover: u32 [10..=600], stated: u32 [0..=3_600], real: u32 [0..=3_600] },
+        /// In the scenarios `pressure`, `failover` and `orderly-restart`, so many remote `clients` use one node.
+        Crowd = "crowd" { clients: u32 [1..=500] },
     }
 }
 

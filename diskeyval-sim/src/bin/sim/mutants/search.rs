@@ -18,13 +18,14 @@ use crate::args::SeedsToTry;
 use crate::exit::{Failure, say};
 use crate::hunt::{SEARCHED, in_parts};
 
-/// The kinds of seeds: standard runs, runs under load, with programs, with discovery, and under pressure.
-const KINDS: [Range<u64>; 5] = [
+/// The kinds of seeds: standard runs, runs under load, with programs, with discovery, under pressure, and with stops.
+const KINDS: [Range<u64>; 6] = [
     0..FIRST_UNDER_LOAD,
     FIRST_UNDER_LOAD..procedures::FIRST,
     procedures::FIRST..2 * procedures::FIRST,
     replicas::SEEDS,
     replicas::SEEDS.end..replicas::SEEDS.end + (1 << 60),
+    replicas::SEEDS.end + (1 << 60)..replicas::SEEDS.end + (2 << 60),
 ];
 
 /// A space is given up after so many of its cases have failed without the mutant, too.

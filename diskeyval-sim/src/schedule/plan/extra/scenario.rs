@@ -36,11 +36,17 @@ pub(crate) enum Scenario {
     Events,
     /// Processors, uplinks and disks run short, while the events of the plan happen.
     Pressure,
+    /// This and all later ones have seeds of their own, and strict time limits.
+    Failover,
+    SoleVoter,
+    OrderlyRestart,
+    Handover,
+    SlowCopy,
 }
 
 impl Scenario {
     /// All scenarios, with their names in schedules.
-    pub(crate) const ALL: [(Scenario, &'static str); 25] = [
+    pub(crate) const ALL: [(Scenario, &'static str); 30] = [
         (Scenario::Steady, "steady"),
         (Scenario::Founding, "founding"),
         (Scenario::BadName, "bad-name"),
@@ -66,6 +72,11 @@ impl Scenario {
         (Scenario::Outage, "outage"),
         (Scenario::Events, "events"),
         (Scenario::Pressure, "pressure"),
+        (Scenario::Failover, "failover"),
+        (Scenario::SoleVoter, "sole-voter"),
+        (Scenario::OrderlyRestart, "orderly-restart"),
+        (Scenario::Handover, "handover"),
+        (Scenario::SlowCopy, "slow-copy"),
     ];
 
     pub(crate) fn name(self) -> &'static str {

@@ -1,0 +1,175 @@
+//! Nodes stand still, and later one is lost. Patience may only delay the verdict on a silent node (V1), and no caller that can go
+//! elsewhere (C7). It slows no time to live (T2), and a sole voter has no use for it (V6).
+
+use core::time::Duration;
+
+use diskeyval_core::{Answer, Command, Op, Part, Read, Request};
+
+use super::{Checked, MS, Platform, SECOND};
+use crate::rules::conduct::longest_wait;
+use crate::scenario::run::MOST_TERMS;
+use crate::schedule::steps::VOTERS;
+use crate::trace::observe::Violation;
+use crate::workload::program::BUDGET;
+
+/// How long a lost node stays away. It is not replaced in that time.
+const AWAY: Duration = Duration::from_secs(7);
+
+/// A busy program lets its node run for so long at a time.
+const SLICE: Duration = Duration::from_millis(100);
+
+/// The key that expires while nodes stand still, and its time to live.
+const KEY: &str = "expiring";
+const TTL: Duration = Duration::from_secs(8);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Loss {
+    /// The process is killed, and its connections close.
+    Crash,
+    /// The machine loses its power.
+    Silence,
+    /// The node loses its route to the other nodes, but not that to its clients.
+    Cut,
+    /// The process gets SIGTERM.
+    Stop,
+}
+
+pub(super) fn failover(platform: &mut Platform<'_, '_>) -> Checked {
+    let all = platform.found(VOTERS)?;
+    let pause = platform.choices.span((MS * 400, SECOND * 2));
+    match platform.choices.below(5) {
+        0 => {}
+        1 => platform.expire_between_stalls(&all)?,
+        2 => all.iter().for_each(|replica| platform.freeze(*replica, pause)),
+        _ => {
+            let count = platform.count(1, 2);
+            platform.shuffled(all.clone())[..count]
+                .iter()
+                .for_each(|replica| platform.freeze(*replica, pause));
+        }
+    }
+    platform.run_for(pause)?;
+    // A loss must teach no patience for the next one.
+    for _ in 0..platform.count(1, 2) {
+        let longest = *platform.choices.pick(&[SECOND * 10, SECOND * 10, SECOND * 10, SECOND * 120]);
+        platform.pause(longest)?;
+        platform.mend(0)?;
+        platform.lose_one(&all)?;
+    }
+    platform.mend(0)
+}
+
+/// The disk of the only voter hangs.
+pub(super) fn sole_voter(platform: &mut Platform<'_, '_>) -> Checked {
+    platform.found(platform.replicas(1))?;
+    let voter = platform.leader(0).ok_or_else(|| platform.stuck("the leader stays"))?;
+    let (node, hangs) = (platform.world.node_of(voter), platform.choices.span((MS * 400, SECOND * 20)));
+    platform.world.stall_disk(node, hangs);
+    let end = platform.world.now + hangs;
+    while platform.world.now < end {
+        let read =
+            platform.world.ask(node, Request::Get { key: KEY.into(), read: Read::Linearizable }, BUDGET);
+        platform.run_for(SECOND / 2)?;
+        if !matches!(platform.world.own_answer(read), Some(Answer::Read(Ok(_)))) {
+            return Err(Violation::new("V6", "the sole voter answers no read while its disk hangs").into());
+        }
+    }
+    platform.mend(0)
+}
+
+impl Platform<'_, '_> {
+    /// Takes a voter away, and brings it back.
+    fn lose_one(&mut self, all: &[usize]) -> Checked {
+        let leader = self.leader(0).ok_or_else(|| self.stuck("the leader stays"))?;
+        let voters = self.in_role(Part::Voter);
+        let victim = if self.choices.chance(1, 2) { leader } else { *self.choices.pick(&voters) };
+        let loss = *self.choices.pick(&[Loss::Crash, Loss::Silence, Loss::Cut, Loss::Stop]);
+        let others: Vec<usize> =
+            self.shuffled(all.to_vec()).into_iter().filter(|one| *one != victim).collect();
+        let crowded = if loss == Loss::Cut || self.choices.chance(1, 2) { victim } else { others[1] };
+        self.world.gather_crowd(self.world.node_of(crowded));
+        self.run_for(SECOND)?;
+        // The clients are busy when the node is lost, or begin a little later.
+        let (are_busy, delay) = (self.choices.chance(1, 2), self.span(SECOND));
+        if are_busy {
+            self.world.let_crowd_call(AWAY / 2);
+            self.run_for(delay)?;
+        }
+
+        let (back_at, is_calm, term) = (self.world.now + AWAY, self.world.is_calm(), self.highest_term());
+        match loss {
+            Loss::Crash => self.world.kill_replica(victim),
+            Loss::Silence => self.world.power_off(victim),
+            Loss::Cut => self.cut(victim, AWAY),
+            Loss::Stop => self.world.stop_replica(victim, Request::Stop),
+        }
+        self.world.let_crowd_call(AWAY / 2);
+        if loss == Loss::Stop {
+            self.await_exits(&[victim])?;
+        }
+        let is_silent = victim == leader && matches!(loss, Loss::Silence | Loss::Cut);
+        self.expect_write(others[0], is_calm, is_silent, term)?;
+        self.run_for(back_at.max(self.world.now).since(self.world.now))?;
+        self.world.start_replica(victim);
+        self.run_for(SECOND * 4)
+    }
+
+    /// V1: a write is acknowledged after one wait, and one more for each split vote. Only the wait for a silent leader is patient.
+    fn expect_write(&mut self, writer: usize, is_calm: bool, is_silent: bool, term: u64) -> Checked {
+        let setting = &self.world.setting;
+        let (timeout, trips) = (setting.election_timeout, (setting.delay.1 + setting.disk.1) * 2 * 10);
+        let command = Command::Set { key: "after".into(), value: self.world.new_value(0) };
+        let write = self.world.ask(self.world.node_of(writer), Request::Write(command), SECOND * 60);
+        let began = self.world.now;
+        while !matches!(self.world.own_answer(write), Some(Answer::Written(Ok(_)))) {
+            let split_votes = self.highest_term().saturating_sub(term + 1);
+            if split_votes >= MOST_TERMS {
+                return Err(Violation::new(
+                    "V5",
+                    format!("the loss of one node causes {split_votes} split votes"),
+                )
+                .into());
+            }
+            let waits = longest_wait(timeout, is_calm || !is_silent)
+                + longest_wait(timeout, is_calm) * u32::try_from(split_votes).expect("few");
+            // Beside lease reads, a clock may be a twentieth slow.
+            let limit = waits * 21 / 20 + trips;
+            if self.world.now.since(began) > limit {
+                let what = format!("no write is acknowledged within {limit:?} after the loss of one node");
+                return Err(Violation::new("V1", what).into());
+            }
+            self.run_for(MS * 5)?;
+        }
+        Ok(())
+    }
+
+    /// T2: while one leader serves, a key outlives its time to live by at most 2 s and two stalls.
+    fn expire_between_stalls(&mut self, all: &[usize]) -> Checked {
+        let stall = self.choices.span((MS * 200, MS * 900));
+        let stand_still = |platform: &mut Self| {
+            all.iter().for_each(|replica| platform.freeze(*replica, stall));
+            platform.run_for(stall + SLICE)
+        };
+        stand_still(self)?;
+        let (node, term) = (self.world.node_of(all[0]), self.highest_term());
+        let set = self.world.ask(node, Request::Batch(Op::set(KEY, "1").expires(TTL).into()), BUDGET);
+        self.run_for(SLICE)?;
+        let is_set = matches!(self.world.own_answer(set), Some(Answer::Batched(Ok(_))));
+        let (began, limit) = (self.world.now, TTL + SECOND * 2 + stall * 2);
+        while is_set && self.highest_term() == term && self.has_key(node) {
+            if self.world.now.since(began) > limit {
+                let what = format!(
+                    "a key of {TTL:?} lives for more than {limit:?} under one leader, with stalls of {stall:?}"
+                );
+                return Err(Violation::new("T2", what).into());
+            }
+            stand_still(self)?;
+        }
+        Ok(())
+    }
+
+    fn has_key(&mut self, node: usize) -> bool {
+        let read = self.world.ask(node, Request::Get { key: KEY.into(), read: Read::Local }, BUDGET);
+        !matches!(self.world.own_answer(read), Some(Answer::Read(Ok(None))))
+    }
+}

@@ -1,0 +1,115 @@
+//! Voters end with the times of [`Grace`], beside successors that are paused, late or dead, or all at once. The rules that always hold
+//! do the judging: no copy is lost early (A5), the cluster survives (A6), and remote clients are served meanwhile (C7).
+
+use core::time::Duration;
+
+use diskeyval_core::Part;
+
+use super::{Checked, MS, Platform, SECOND};
+use crate::schedule::steps::{Grace, VOTERS};
+
+/// The time that a successor needs to find its cluster, or to link again.
+const JOINING: Duration = Duration::from_secs(5);
+
+/// Temporary voters end. Each plan leaves a replica with the data, and the time that this needs.
+pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
+    let grace = platform.world.variants.grace();
+    let voters = platform.found(VOTERS)?;
+    let mut ending = platform.shuffled(voters);
+    let is_cut_short = grace.real < grace.stated;
+    let kind = platform.choices.below(4);
+    if is_cut_short || kind == 0 {
+        // A voter has to stay.
+        ending.truncate(platform.count(1, VOTERS - 1));
+    } else {
+        ending.truncate(*platform.choices.pick(&[1, 2, VOTERS, VOTERS]));
+    }
+    platform.world.fleet.grace = grace.real;
+    match kind {
+        // The machine shuts down, and its replicas return only afterwards.
+        _ if is_cut_short => platform.stop_within(&ending, SECOND)?,
+        0 => platform.end_beside_a_dead_learner(&ending)?,
+        1 => platform.end_before_successors_start(&ending, grace)?,
+        _ => platform.end_beside_paused_successors(&ending, grace)?,
+    }
+    let have_exited = |platform: &mut Platform<'_, '_>| Ok(platform.have_exited(&ending));
+    platform.wait(grace.deadline() + grace.handover * 2, MS * 100, "the voters end", have_exited)?;
+    platform.world.fleet.grace = None;
+    platform.delete_all(&ending);
+    platform.add(VOTERS.saturating_sub(platform.world.running(0).len()));
+    platform.mend(0)
+}
+
+/// All replicas get SIGTERM, and each starts again with its directory soon after it has exited.
+pub(super) fn orderly_restart(platform: &mut Platform<'_, '_>) -> Checked {
+    let grace = platform.world.variants.grace();
+    let all = platform.found(platform.replicas(VOTERS))?;
+    let mut ending = platform.shuffled(all);
+    platform.world.gather_crowd(platform.world.node_of(ending[0]));
+    let ttl = platform.choices.span((SECOND * 10, SECOND * 30));
+    platform.world.let_crowd_hold(ttl);
+    platform.run_for(SECOND)?;
+    platform.pause(ttl / 3)?;
+    if platform.choices.chance(1, 2) {
+        platform.world.let_crowd_call(grace.handover + SECOND * 5);
+    }
+    platform.world.fleet.grace = grace.real;
+    platform.stop_within(&ending, SECOND)?;
+    let downtime = platform.span(SECOND);
+    while !ending.is_empty() {
+        let exited: Vec<usize> =
+            ending.extract_if(.., |replica| platform.engine(*replica).is_none()).collect();
+        platform.run_for(if exited.is_empty() { MS * 20 } else { downtime })?;
+        platform.start_all(&exited);
+    }
+    platform.world.fleet.grace = None;
+    platform.mend(0)?;
+    platform.run_for(ttl)
+}
+
+impl Platform<'_, '_> {
+    /// Starts successors, and waits until they have the data.
+    fn add_learners(&mut self, count: usize) -> Checked<Vec<usize>> {
+        self.found(count)?;
+        Ok(self.in_role(Part::Learner))
+    }
+
+    fn end_beside_a_dead_learner(&mut self, ending: &[usize]) -> Checked {
+        let learners = self.add_learners(1)?;
+        learners.iter().for_each(|learner| self.world.power_off(*learner));
+        self.delete_all(&learners);
+        self.pause(SECOND * 5)?;
+        self.stop_within(ending, SECOND)
+    }
+
+    /// The first successor starts within the handover, and each further one a little later.
+    fn end_before_successors_start(&mut self, ending: &[usize], grace: Grace) -> Checked {
+        self.stop_within(ending, SECOND)?;
+        self.pause(grace.handover.min(grace.deadline()).saturating_sub(JOINING))?;
+        for _ in ending {
+            self.add(1);
+            self.pause(SECOND * 2)?;
+        }
+        Ok(())
+    }
+
+    /// The successors are frozen or cut off just before the signal, and return one after the other, before the deadline.
+    fn end_beside_paused_successors(&mut self, ending: &[usize], grace: Grace) -> Checked {
+        let count = *self.choices.pick(&[1, ending.len(), ending.len(), VOTERS]);
+        let successors = self.add_learners(count)?;
+        let longest = *self.choices.pick(&[SECOND * 10, SECOND * 60]);
+        let (first, apart) = (self.choices.span((SECOND * 5, longest)), self.span(SECOND * 5));
+        let (mut away, are_frozen) = (first, self.choices.chance(1, 2));
+        for successor in successors {
+            away = away.min(grace.deadline().saturating_sub(JOINING));
+            if are_frozen {
+                self.freeze(successor, away)
+            } else {
+                self.cut(successor, away)
+            }
+            away += apart;
+        }
+        self.pause(SECOND * 2)?;
+        self.stop_within(ending, SECOND)
+    }
+}
