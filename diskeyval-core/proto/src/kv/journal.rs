@@ -1,11 +1,14 @@
-//! The journal: the operations that have taken effect, in the order of the log. The node's Redis server turns them into Pub/Sub messages
-//! and keyspace events. A node keeps a journal only while Redis clients subscribe, and that server is its only reader.
+//! The journal: a record of the operations that this node has applied, in the order of the log. The node's Redis server turns them
+//! into Pub/Sub messages and keyspace events. A node keeps a journal only while Redis clients subscribe, and that server is its only
+//! reader.
 //!
-//! - A *step* is the record of one operation. Which operations of a batch get one is decided in `journal/batches.rs`.
-//! - A *message* is a write to a key with a given prefix, which is how `PUBLISH` travels through the log. Its step has the whole value;
-//!   other steps have only the first bytes.
+//! A *step* is the record of one operation. There are two kinds of keys:
 //!
-//! If the reader falls behind, the steps of other keys are dropped before messages, so that bulk writes do not push messages out.
+//! - A key with a given prefix holds a *message*, which is how `PUBLISH` travels through the log. Its step has the whole value.
+//! - The step of any *other key* has only the first bytes of the value. If the reader falls behind, these steps are dropped first,
+//!   so that bulk writes do not push messages out.
+//!
+//! This file holds the steps within a limit of memory. Which steps a batch of operations adds is decided in `journal/batches.rs`.
 //!
 //! Watches (`history.rs`) would not do: they merge the operations of a batch on one key, and treat all keys alike.
 
@@ -47,9 +50,10 @@ pub struct Step {
 /// What an operation has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StepKind {
-    /// A note: a check without a condition, at the start of its batch. Its key lists the keyspace events of the batch.
+    /// Metadata at the start of a batch. Its key says which Redis command stands behind each of the following steps, such as
+    /// "the second one is an `APPEND`".
     Note,
-    /// An operation without an effect. Only a batch with a note has such steps, since the note names operations by their positions.
+    /// The operation changed nothing. It gets a step only after a `Note`, so that "the second one" stays the second.
     Nothing,
     /// The key was set.
     Set {
@@ -148,7 +152,7 @@ impl Journal {
         let kind = match update.cause {
             Cause::Deleted => StepKind::Deleted,
             Cause::Expired => StepKind::Expired,
-            // Only `Set` occurs here. `Added`, `Expiry` and times to live occur only in batches, whose steps `record_batch` makes.
+            // Of these three, only `Set` can occur. `Added`, `Expiry` and times to live occur only in batches, whose steps `record_batch` makes.
             Cause::Set | Cause::Added | Cause::Expiry => StepKind::Set { expires: false },
         };
         self.push(&update.key, update.value.as_deref().unwrap_or_default(), kind);

@@ -1,7 +1,19 @@
-//! Commit messages: they send the commit index to a follower when no entries follow that would carry it.
+//! Sends the commit index to a follower when no entries follow that would carry it.
 //!
-//! Appends and heartbeats carry the commit index, too. So a commit message is postponed by up to [`COMMIT_DELAY`], in case entries
-//! follow soon. It goes at once if the follower *waits* for it:
+//! Appends and heartbeats carry the commit index. Entries often follow soon, so a message of its own is postponed by up to
+//! [`COMMIT_DELAY`]. What is sent, and when, depends on whether the follower has acknowledged the committed entries,
+//! and on whether it *waits* for the commit index (see the rules below):
+//!
+//! | Has it acknowledged them?      | Message        | If the follower waits | Otherwise       |
+//! |--------------------------------|----------------|-----------------------|-----------------|
+//! | yes                            | commit message | at once               | after the delay |
+//! | no                             | empty append   | after the delay       | not sent        |
+//!
+//! A commit message has no `prev`, so it is safe only for acknowledged entries: beyond those, the follower might commit entries of
+//! another leader. An empty append is safe, since its check of `prev` proves that the logs match. But it costs a reply, and the
+//! acknowledgement is usually about to arrive, so it is always postponed.
+//!
+//! Four rules say that a follower *waits* for the commit index:
 //!
 //! 1. The follower has forwarded a write, and has not yet been told that the write is committed.
 //! 2. A read of the follower is answered in this turn.
@@ -10,14 +22,8 @@
 //! 4. The application on the follower watches for changes. A follower with an older protocol version cannot report that,
 //!    so it is assumed to watch.
 //!
-//! A follower for which entries are held (`pacing.rs`) needs no commit message unless it waits, since those
-//! entries follow soon.
-//!
-//! A commit message has no `prev`, so it is safe only for entries that the follower has acknowledged: beyond those, the
-//! follower might commit entries of another leader. But a slow follower may be waiting for an
-//! entry that the others have committed, and that it has not acknowledged yet. Such a follower gets an *empty append*, whose
-//! check of `prev` proves that the logs match. An append costs a reply, and the acknowledgement is usually about to
-//! arrive. So the empty append is sent only after the delay, even to a follower that waits.
+//! `Progress::awaited` is the last entry for which one follower waits. Rule 1 sets it. So does a follower's need for an empty append,
+//! since rule 2 holds only for one turn, and the append may go in a later one.
 
 use core::time::Duration;
 
@@ -40,7 +46,7 @@ const COMMIT_DELAY: Duration = Duration::from_millis(1);
 /// The commit messages that a leader has postponed.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct CommitMessages {
-    /// The last entry for which all followers wait.
+    /// The last entry for which all followers wait (rule 3).
     pub(super) awaited_by_all: Index,
     /// When the postponed messages are sent.
     pub(super) due_at: Option<Instant>,
@@ -91,8 +97,9 @@ struct CommitTurn<'h> {
 
 #[derive(PartialEq, Eq)]
 enum Sending {
-    /// The message was sent, or is not needed.
-    Done,
+    Sent,
+    /// There is nothing to send now. If that changes, a later turn will notice without a timer.
+    Skipped,
     /// The message has to be sent when the delay is over.
     Postponed,
 }
@@ -109,19 +116,19 @@ impl CommitTurn<'_> {
         if !progress.needs_empty_append_for(common.commit)
             || !is_waiting_for_commit(common, peer, progress, self.awaited_by_all)
         {
-            return Sending::Done;
+            return Sending::Skipped;
         }
-        // Record the wait in `awaited`, since rule 2 no longer holds when the delay ends.
+        // Keep the wait for later turns, in case the append is not sent now.
         progress.awaited = progress.awaited.max(common.commit);
         let prev = progress.prev_for_empty_append(common, peer);
         mutate!(prev, SlowFollowerWaits => None);
-        let Some(prev) = prev else { return Sending::Done };
+        let Some(prev) = prev else { return Sending::Skipped };
         if !self.is_delay_over {
             return Sending::Postponed;
         }
         progress.sent_commit = prev.index;
         common.send_leader_message(peer, LeaderMessage::Append(self.header.after(prev)));
-        Sending::Done
+        Sending::Sent
     }
 
     /// Tells a follower of committed entries that it has acknowledged.
@@ -135,12 +142,12 @@ impl CommitTurn<'_> {
         let commit = common.commit.min(progress.matched);
         mutate!(commit, CommitNoticeUnclamped => if progress.needs_empty_append_for(common.commit) { common.commit } else { commit });
         if commit <= progress.sent_commit {
-            return Sending::Done;
+            return Sending::Skipped;
         }
         if !is_waiting_for_commit(common, peer, progress, self.awaited_by_all) {
             if progress.is_held(common.now) {
-                // The held entries will carry the commit index.
-                return Sending::Done;
+                // Entries for this follower are held back briefly (`pacing.rs`), and will carry the commit index.
+                return Sending::Skipped;
             }
             if !self.is_delay_over {
                 return Sending::Postponed;
@@ -148,7 +155,7 @@ impl CommitTurn<'_> {
         }
         progress.sent_commit = commit;
         common.send_leader_message(peer, LeaderMessage::Commit { term: common.term, commit });
-        Sending::Done
+        Sending::Sent
     }
 }
 
@@ -163,10 +170,14 @@ impl Progress {
     /// append would tell it nothing new.
     fn prev_for_empty_append(&self, common: &Common, peer: &NodeId) -> Option<EntryId> {
         let Replication::Stream { next, .. } = self.replication else { return None };
-        // Only an entry that was sent can be `prev`, and that may be below the commit index.
-        let index = common.commit.min(Index(next.0 - 1));
+        // Only an entry that was sent can be `prev`. That may be below the commit index, and so be no news to the follower.
+        let last_sent = Index(next.0 - 1);
+        let index = common.commit.min(last_sent);
+        if !self.needs_empty_append_for(index) {
+            return None;
+        }
         // A follower with a full disk may have dropped the entry, so the check of `prev` would fail.
-        if !self.needs_empty_append_for(index) || common.peers.full.contains(peer) {
+        if common.peers.full.contains(peer) {
             return None;
         }
         let term = common.log.term(index)?;
@@ -182,7 +193,7 @@ pub(super) fn is_waiting_for_commit(
     progress: &Progress,
     awaited_by_all: Index,
 ) -> bool {
-    let awaits_entry = progress.awaited.max(awaited_by_all) > progress.sent_commit; // Rules 1 and 3, or a recorded wait.
+    let awaits_entry = progress.awaited.max(awaited_by_all) > progress.sent_commit; // Rules 1 and 3.
     let watches = || common.peers.watching.contains(peer); // Rule 4.
     let has_read = || common.answers.reads.iter().any(|(requester, _)| requester.is_peer(peer)); // Rule 2.
     awaits_entry || watches() || has_read()

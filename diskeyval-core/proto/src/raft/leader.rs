@@ -3,8 +3,8 @@
 //!
 //! - A *turn* is one step of the engine: it takes all inputs that have arrived, and ends with [`Leader::settle`].
 //! - A *link* is the connection to a peer. It delivers messages in order.
-//! - An *incarnation* is the id of a node's stored data. Only the replies of a member's *admitted* incarnation
-//!   count for a majority.
+//! - An *incarnation* is the id of a node's stored data. An entry in the log *admits* one incarnation for each member, and only
+//!   its replies count for a majority.
 //! - A *round* is a number in a heartbeat, which the follower sends back to confirm that heartbeat.
 //! - The *genesis* is the first entry of the log. It names the cluster and its first members.
 //!
@@ -301,7 +301,7 @@ impl Leader {
             DurableMessage::Conflict { probed, hint, .. } => {
                 on_append_rejected(common, progress, probed, hint);
             }
-            // The follower says that a long message is still arriving (`narrow_links.rs`).
+            // Not the reply to a heartbeat: a reserved round number says that a long message is still arriving (`narrow_links.rs`).
             DurableMessage::Confirmed { round, .. } if is_receiving_report(round) => {
                 self.on_receiving_report(common, from);
             }
@@ -344,7 +344,8 @@ impl Leader {
     /// Advances the commit index to the last entry that a majority of the voters holds durably, if it
     /// belongs to the current term. All earlier entries are then committed as well (Raft, 5.4.2).
     fn commit(&mut self, common: &mut Common) {
-        // Most turns have nothing to commit, and need not compute the majority.
+        // A shortcut for most turns. Unless the leader is the only voter, a majority includes a follower. So nothing new
+        // is committed while no follower holds more than the commit index.
         let has_more = |follower: &Follower| follower.progress.matched > common.commit;
         if !common.is_alone() && !self.followers.values().any(has_more) {
             return;

@@ -43,8 +43,8 @@ impl Allowance {
         self.bytes_left = self.bytes_left.saturating_sub(bytes);
     }
 
-    /// Encodes the next bytes of a state, and charges them to the allowance. Each key is charged `OVERHEAD` more bytes,
-    /// as in the size of the state.
+    /// Encodes the next bytes of a state, and charges them to the allowance. A key costs time to encode even if it is short, so each
+    /// is charged a fixed `OVERHEAD` on top of its bytes.
     pub(crate) fn encode(&mut self, encoder: &mut Encoder, max_bytes: usize) -> Result<Bytes, Corrupted> {
         let pairs_before = encoder.pairs_encoded();
         let bytes = encoder.next(max_bytes)?;

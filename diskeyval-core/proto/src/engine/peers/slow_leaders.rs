@@ -1,30 +1,30 @@
 //! Moves leadership away from a machine that is clearly worse than a majority of the voters: one that has
 //! little bandwidth, is starved of CPU, or is far away.
 //!
-//! Each voter that could replace the leader times round trips to its leader (`round_trips.rs`). While they are slow, it sends a *complaint* to
-//! all members. A node that does not vote sends none. A complaint has one of three urgencies:
+//! # Complaints
 //!
-//! - `Patient`: the leader is slow, but the voter is backing off. A loaded leader always looks worse than idle
-//!   followers, so each time a leader is replaced, the voters wait longer before they replace the next one.
+//! Each voter that could replace the leader times round trips to it (`round_trips.rs`). A round trip is *slow* if it takes over four
+//! times as long as those to the other voters. After 20 election timeouts of slow round trips, the voter sends *complaints* to all
+//! members, with one of three urgencies. From the lowest to the highest:
+//!
+//! - `Patient`: the voter is backing off, because it has seen a leader replaced within the last hour. A loaded leader always looks
+//!   worse than idle followers, so without a back-off, leadership would move for ever.
 //! - `Due`: the leader should be replaced.
-//! - `CallsFail`: reads or writes of the voter's application fail, too.
+//! - `CallsFail`: reads or writes of the voter's application fail, too. No excuse counts then.
 //!
-//! The rules:
+//! # Replacing the leader
 //!
-//! 1. A leader is replaced when a majority of all voters complain with at least `Due`, unless it has an excuse.
-//!    A single complaint with `CallsFail` cancels both excuses.
-//! 2. The first excuse is a higher priority than that of every complaining voter.
-//! 3. The second excuse is a snapshot transfer that advances. That fills the uplink of any leader, and would start
-//!    again under the next one. The leader sends a notice of its progress to all members. A transfer that is slower
-//!    than the writes no longer renews the excuse once a round trip has taken a whole election timeout.
-//! 4. That notice queues behind the snapshot itself, so the receiver may not get it. A member that receives a
-//!    snapshot, or does not vote, therefore assumes the second excuse.
-//! 5. Replacing a leader takes two steps on each node. The leader *yields*: it first tries a leadership transfer, and then steps down. The
-//!    other members first wait for that, and then close their links to it, since the messages queued there would keep
-//!    them following it.
+//! A leader is replaced when a majority of all voters complain with at least `Due`, unless the leader has an *excuse*, such as a
+//! snapshot that it is sending (`excuses.rs`). That takes two steps on each node:
+//!
+//! | Node       | First step                     | Second step, if the term has not ended                                  |
+//! |------------|--------------------------------|-------------------------------------------------------------------------|
+//! | the leader | tries a leadership transfer    | steps down                                                              |
+//! | a follower | waits for the leader to do so  | closes its link to the leader, whose queued messages keep it a follower |
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
 
+mod excuses;
 mod round_trips;
 mod snapshot_transfers;
 
@@ -34,28 +34,24 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::engine::parts::{Facts, Parts};
-use crate::engine::peers::peer_facts::LAG_INTERVAL;
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::transport::{Complaint, Service, Urgency};
-use crate::types::{Configuration, Instant, NodeId, Term, millis};
+use crate::types::{Configuration, Instant, NodeId, Term};
 use round_trips::{QUIET_PERIOD, RoundTrips};
-use snapshot_transfers::{SnapshotTransfers, TransferProgress};
+use snapshot_transfers::SnapshotTransfers;
 
-/// Election timeouts that a new leader has to bring its followers up to date, before they time it. It is also the pause
-/// of a node that cannot measure, and between two closings of the link.
+/// Election timeouts that a new leader has to bring its followers up to date, before they time it.
 const GRACE_TIMEOUTS: u32 = 10;
+
+/// Election timeouts after which a node that could not replace the leader checks again whether it could.
+const RECHECK_TIMEOUTS: u32 = 10;
+
+/// Election timeouts between two closings of the link to a slow leader.
+const RECONNECT_TIMEOUTS: u32 = 10;
 
 /// Election timeouts until a complaint expires, unless the voter repeats it.
 const COMPLAINT_TIMEOUTS: u32 = 4;
-
-/// Election timeouts for which a *severe* complaint is remembered: one whose round trip took a whole election
-/// timeout. Round trips under load vary widely, so one quick round trip must not end it.
-const SEVERE_COMPLAINT_TIMEOUTS: u32 = 20;
-
-/// Election timeouts for which a notice of a snapshot transfer excuses the leader (rule 3). The excuse lasts
-/// that long, plus twice the interval between notices ([`LAG_INTERVAL`]).
-const SNAPSHOT_NOTICE_TIMEOUTS: u32 = 20;
 
 /// Election timeouts that a follower gives its leader to yield, before it closes the link.
 const YIELD_TIMEOUTS: u32 = 3;
@@ -75,10 +71,9 @@ pub(in crate::engine) struct SlowLeaders {
     next_measurement_at: Option<Instant>,
     /// The last complaint of each voter about `leader`, this node's included.
     complaints: SmallMap<NodeId, ReceivedComplaint>,
-    /// The snapshot transfers that this node sends.
+    /// For `excuses.rs`: the progress of the snapshots that this node sends.
     snapshot_transfers: SnapshotTransfers,
-    /// Until when the last severe complaint counts. Set when a reported round trip reaches the election
-    /// timeout.
+    /// For `excuses.rs`: until when the last complaint about a very long round trip counts.
     severe_complaint_until: Instant,
     /// How far this node has come with replacing `leader`.
     replacement: Replacement,
@@ -86,7 +81,7 @@ pub(in crate::engine) struct SlowLeaders {
     last_slow_leader: Option<(NodeId, ReceivedComplaint)>,
 }
 
-/// The progress of replacing a slow leader, which takes two steps (rule 5).
+/// The progress of replacing a slow leader, which takes two steps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 enum Replacement {
     #[default]
@@ -155,52 +150,13 @@ impl SlowLeaders {
         self.round_trips.end(from, now);
     }
 
-    /// Leader only: checks whether a snapshot transfer that excuses its slowness has advanced since the last
-    /// call. If so, records that and returns `true`, and the caller notifies the members (rule 3).
-    /// `observer_chunks` is the total number of snapshot chunks sent to observers.
-    pub(in crate::engine) fn renew_snapshot_excuse(
-        &mut self,
-        node: &mut Parts<'_>,
-        observer_chunks: u64,
-    ) -> bool {
-        let progress = self.snapshot_transfers.sample(node.raft, observer_chunks);
-        let has_severe_complaint = node.now < self.severe_complaint_until;
-        let is_excused = match progress {
-            // There is no transfer, or its receiver is stuck and takes no bytes.
-            TransferProgress::None => false,
-            // Such a transfer may never end, so it is an excuse only while no complaint is severe.
-            TransferProgress::SlowerThanWrites => !has_severe_complaint,
-            TransferProgress::FasterThanWrites => true,
-        };
-        mutate!(is_excused, OutrunCopyExcuses => progress != TransferProgress::None);
-        mutate!(is_excused, StuckCopyExcuses => match progress {
-            TransferProgress::None => node.raft.configuration().has_learners(),
-            _ => is_excused,
-        });
-        if !is_excused || !node.raft.is_leader() {
-            return false;
-        }
-        self.on_snapshot_transfer_progress(node);
-        true
-    }
-
-    /// Records that a snapshot transfer of the leader has advanced, so that delays are expected for a while.
-    pub(in crate::engine) fn on_snapshot_transfer_progress(&mut self, node: &mut Parts<'_>) {
-        node.raft.expect_snapshot_transfer();
-        if is(Mutant::CopyDeposesLeader) {
-            return;
-        }
-        let valid_for = node.settings.election_timeout * SNAPSHOT_NOTICE_TIMEOUTS + LAG_INTERVAL * 2;
-        self.round_trips.record_snapshot_transfer(node.now, valid_for);
-    }
-
     /// Follower only: judges the last round trips, begins the next ones, and
     /// complains if the leader is slow.
     #[cold]
     pub(in crate::engine) fn measure_round_trips(&mut self, node: &mut Parts<'_>) {
         let is_receiving_snapshot = node.snapshots.received_bytes().is_some();
         if is_receiving_snapshot {
-            // Rule 4.
+            // The leader's notice of this snapshot may be stuck behind the snapshot itself.
             self.on_snapshot_transfer_progress(node);
         }
         let now = node.now;
@@ -218,7 +174,7 @@ impl SlowLeaders {
         let has_majority_without_leader = configuration.is_majority(|id| *id != leader);
         if !could_lead || !has_majority_without_leader {
             self.round_trips.forget_leader();
-            self.next_measurement_at = Some(now + timeout * GRACE_TIMEOUTS);
+            self.next_measurement_at = Some(now + timeout * RECHECK_TIMEOUTS);
             return;
         }
 
@@ -268,31 +224,15 @@ impl SlowLeaders {
         let received = ReceivedComplaint { complaint, received_at: node.now };
         self.store_complaint(from, received, node.settings.election_timeout);
 
-        // Is the leader slow at all? `Patient` is the lowest urgency, so every complaint counts here.
-        if !self.majority_complains(configuration, Urgency::Patient) {
+        // The status names a slow leader even while the voters are `Patient`.
+        let is_slow = self.majority_complains(configuration, Urgency::Patient);
+        if !is_slow || self.has_excuse(node, &leader) {
             return;
         }
-        let calls_fail = self.complaints.values().any(|last| last.complaint.urgency == Urgency::CallsFail);
-        mutate!(calls_fail, PreferredLeaderYields => true);
-        // The two excuses (rules 2 and 3).
-        let leader_priority = node.raft.priority_of(&leader);
-        let is_preferred = self.complaints.keys().all(|id| node.raft.priority_of(id) < leader_priority);
-        let is_excused = is_preferred || self.round_trips.has_snapshot_transfer(node.now);
-        if is_excused && !calls_fail {
-            return;
-        }
-        // From here on, the status names the leader as slow, even if this node takes no step.
         self.last_slow_leader = Some((leader.clone(), received));
 
-        // A member that does not vote assumes the second excuse (rule 4).
-        let assumes_snapshot_transfer =
-            !node.raft.is_leader() && !configuration.is_admitted_voter(&node.own.id, node.own.incarnation);
-        mutate!(assumes_snapshot_transfer, LearnerBreaksOffItsCopy => false);
-        if assumes_snapshot_transfer && !calls_fail {
-            return;
-        }
-        // No excuse is left (rule 1).
-        if self.majority_complains(configuration, Urgency::Due) {
+        // A learner takes no step, since the leader may be slow from sending it a snapshot.
+        if !self.leaves_replacement_to_voters(node) && self.majority_complains(configuration, Urgency::Due) {
             self.replace_leader(node, &leader, complaint);
         }
     }
@@ -302,9 +242,7 @@ impl SlowLeaders {
         let now = received.received_at;
         self.complaints.retain(|_, last| now.since(last.received_at) < election_timeout * COMPLAINT_TIMEOUTS);
         self.complaints.insert(from.clone(), received);
-        if received.complaint.round_trip_ms >= millis(election_timeout) {
-            self.severe_complaint_until = now + election_timeout * SEVERE_COMPLAINT_TIMEOUTS;
-        }
+        self.record_if_severe(received, election_timeout);
     }
 
     /// Returns `true` if a majority of the voters complain with at least `min_urgency`.
@@ -351,7 +289,7 @@ impl SlowLeaders {
         } else {
             node.transport.reconnect(leader);
             node.raft.hurry_election();
-            self.replacement = Replacement::Begun { next_step_at: node.now + timeout * GRACE_TIMEOUTS };
+            self.replacement = Replacement::Begun { next_step_at: node.now + timeout * RECONNECT_TIMEOUTS };
         }
     }
 

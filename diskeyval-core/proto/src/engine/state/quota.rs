@@ -42,7 +42,7 @@ pub(in crate::engine) struct Quota {
 enum OwnQuota {
     /// The state of this node may have any size.
     None,
-    /// The node has not read its data yet. These are the candidates, the smallest first (`choice.rs`).
+    /// The node has not read its data yet. It will take the smallest of these sizes that holds the data (`choice.rs`).
     Undecided([usize; 3]),
     /// The configured or chosen quota.
     Fixed(usize),
