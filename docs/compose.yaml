@@ -17,10 +17,12 @@ x-replica: &replica
     default:
       aliases: [node]
   restart: unless-stopped
-  # A replica waits up to 10 s for a successor, and longer while that one copies the state.
+  # A replica waits for a successor, and longer while that one copies the state.
   stop_grace_period: 1m
   environment: &environment
     DISKEYVAL_STOP_GRACE_MS: "60000"
+    # The data of a named volume stays, so `down` and `restart` need not wait for long.
+    DISKEYVAL_HANDOVER_MS: "3000"
   # The quota is a quarter of this. 0 is no limit.
   mem_limit: ${REPLICA_MEMORY:-0}
 
@@ -63,6 +65,7 @@ services:
     environment:
       <<: *environment
       DISKEYVAL_TEMPORARY: "true"
+      DISKEYVAL_HANDOVER_MS: "10000"
     volumes: ["secrets:/certs:ro"]
 
 volumes:

@@ -89,7 +89,8 @@ spec:
             - {name: DISKEYVAL_DATA, value: /data}
             - {name: DISKEYVAL_TEMPORARY, value: "true"}
             - {name: DISKEYVAL_CONTROL, value: /data/control.sock}
-            # The successor of an evicted pod has yet to start. Without one, a voter is removed after half of this time.
+            # The successor of an evicted pod has yet to start. Without one, a voter is removed after half of this time,
+            # or after 5 s if the majority needs it.
             - {name: DISKEYVAL_HANDOVER_MS, value: "40000"}
             # terminationGracePeriodSeconds, less preStop and the open requests.
             - {name: DISKEYVAL_STOP_GRACE_MS, value: "110000"}

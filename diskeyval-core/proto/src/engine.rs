@@ -16,12 +16,12 @@ pub(crate) mod tests;
 mod wiring;
 
 use alloc::collections::VecDeque;
-use alloc::string::String;
-use core::time::Duration;
+use alloc::string::{String, ToString};
 
 use crate::bootstrap::Bootstrap;
 use crate::io::{Answer, Effect, Input};
-use crate::raft::Raft;
+pub use crate::raft::STEPS_DOWN;
+use crate::raft::{Raft, StepDown};
 use crate::requests::{AdminRequests, PendingRequests};
 use crate::snapshot::Snapshots;
 use crate::transport::Transport;
@@ -173,7 +173,8 @@ impl Engine {
         if self.observer.is_active() {
             self.observer.wake(parts!(self));
         }
-        self.state.clock.advance(self.now, self.settings.election_timeout, self.state.kv.expiries());
+        // This turn has not raised the patience yet, so the first sleep of a machine counts for one election timeout.
+        self.state.clock.advance(self.now, self.raft.patience(), self.state.kv.expiries());
         if let Phase::Opening(opener) = &mut self.phase {
             self.has_begun = true;
             opener.opening.wake(self.now);
@@ -184,10 +185,17 @@ impl Engine {
         }
         // Consensus has to check its timers before it handles messages that arrived while this process may
         // have been suspended.
-        self.raft.wake(self.now);
+        if let Some(why) = self.raft.wake(self.now) {
+            self.report_step_down(why);
+        }
         self.applying.begin_turn(&self.raft, &self.state.kv, self.snapshots.staggered_at_bytes());
         self.transport.set_leader(self.raft.has_living_leader(), self.raft.is_leader());
         Turn::of(self)
+    }
+
+    #[cold]
+    fn report_step_down(&mut self, why: StepDown) {
+        parts!(self).report_decision(why.to_string());
     }
 
     /// Returns when the next turn is due if no input arrives, and why. `None` means never.
@@ -370,9 +378,9 @@ impl Engine {
         self.state.watches.steps
     }
 
-    /// Returns the adaptive election timeout.
-    pub(crate) fn patience(&self) -> Duration {
-        self.raft.patience()
+    /// Returns the bytes of entries that wait for observers.
+    pub(crate) fn queued_for_observers(&self) -> usize {
+        self.transport.clients.queued_for_observers()
     }
 
     /// Returns the work of applying so far, in bytes.

@@ -82,6 +82,14 @@ pub fn explain(statuses: &[Status]) -> Explanation {
     Explanation { findings }
 }
 
+/// Describes the machine that has a majority of the voters, if that is a problem.
+pub(crate) fn describe_majority_on_machine(status: &Status) -> Option<alloc::string::String> {
+    let (scene, mut findings) = Scene::of(core::slice::from_ref(status))?;
+    discovery::voters(&scene, &mut findings);
+    let finding = findings.iter().find(|finding| matches!(finding, Finding::MajorityOnMachine { .. }))?;
+    Some(alloc::format!("{finding}"))
+}
+
 /// Reports removed nodes. What they know of the leader and of the members is outdated and not used.
 fn removed(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     for view in scene.views.iter().filter(|view| matches!(view.standing, Standing::Removed(_))) {

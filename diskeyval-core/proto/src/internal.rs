@@ -19,7 +19,7 @@ pub use self::access::{Access, Change};
 pub use self::id_hasher::{BuildIdHasher, IdHasher};
 pub use self::shared_map::SharedMap;
 use crate::engine::Engine;
-pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader};
+pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader, STEPS_DOWN};
 pub use crate::explain::problems::{Problem, ProblemKind, problems, tolerated_failures};
 pub use crate::fleet::founding::FORGETS_CLUSTER;
 pub use crate::io::LockEntry;
@@ -124,7 +124,7 @@ extend!(EngineExt for Engine {
     fn watch_steps(&self) -> u64 { self.watch_steps() }
     fn has_settled(&self) -> bool { self.has_settled() }
     fn is_handing_over(&self) -> bool { self.is_handing_over() }
-    fn patience(&self) -> Duration { self.patience() }
+    fn queued_for_observers(&self) -> usize { self.queued_for_observers() }
     fn touched(&self) -> u64 { self.touched() }
     fn memory_bytes(&self) -> Option<usize> { self.memory_bytes() }
     fn allow_client(&mut self, access: ClientAccess) { self.allow_client(access) }

@@ -341,20 +341,20 @@ mutants! {
     LastHolderGivesUp, "last-holder-gives-up", "A6", "A temporary voter takes its data away while a successor is linked.";
     LastHolderWaitsForNobody, "last-holder-waits-for-nobody", "A6", "A temporary voter stays although no successor is linked.";
     GraceIgnored, "grace-ignored", "A5", "A voter is overdue after half of `handoverMs`, although it has time and its successor advances.";
-    AwaitedVoterIsOverdue, "awaited-voter-is-overdue", "A5", "A temporary voter is overdue for lack of reports, although it has time and a successor.";
+    AwaitedVoterIsOverdue, "awaited-voter-is-overdue", "A5", "A temporary voter is overdue after half of `handoverMs`, although it has time and a successor.";
     NewVoterIsNoSuccessor, "new-voter-is-no-successor", "A6", "The last temporary voters give up while the change to their successors is not committed.";
     GraceNeverEnds, "grace-never-ends", "A6", "A voter whose successor advances is not overdue before it is killed.";
     AllowanceForEachFollower, "allowance-for-each-follower", "V19", "A turn sends chunks of a state to every follower that needs them.";
     WindowIsOneChunk, "window-is-one-chunk", "V13", "A leader bounds its turns by waiting for the answer to each chunk.";
     NoPatience, "no-patience", "V20", "A node that keeps standing still waits for the election timeout alone.";
     FalseAlarmIsForgotten, "false-alarm-is-forgotten", "A3", "A leader steps down at each stall of a voter that its quorum needs.";
-    PatientWithoutDelays, "patient-without-delays", "V21", "A node waits for as long as it may, although it has never stood still.";
+    PatientWithoutDelays, "patient-without-delays", "V1", "A node waits for as long as it may, although it has never stood still.";
     EachCopyFreezes, "each-copy-freezes", "M4", "Each receiver of a copy gets a frozen state of its own.";
     NewcomerRestartsCopies, "newcomer-restarts-copies", "V22", "Each receiver gets a new frozen state, and all others begin again with that.";
     CopyDeposesLeader, "copy-deposes-leader", "V17", "A leader yields because its copy for a new member fills its uplink.";
     DelaysOfACopyAreUrgent, "delays-of-a-copy-are-urgent", "V17", "A leader yields because its copies make round trips longer than an election timeout.";
     CopyTeachesNoPatience, "copy-teaches-no-patience", "V20", "Each leader is lost because its copy delays its heartbeats.";
-    EverySilenceIsADelay, "every-silence-is-a-delay", "V21", "A node learns patience from the silence of a leader that sends no copy.";
+    EverySilenceIsADelay, "every-silence-is-a-delay", "V1", "A node learns patience from the silence of a leader that sends no copy.";
     WaitForASnapshotIsForgotten, "wait-for-a-snapshot-is-forgotten", "V20", "A node learns nothing from records that its snapshot has delayed.";
     LearnerBreaksOffItsCopy, "learner-breaks-off-its-copy", "A5", "A learner closes its link to a leader that its own copy makes slow.";
     StuckCopyExcuses, "stuck-copy-excuses", "V16", "A slow leader stays while it has a learner that takes no bytes.";
@@ -419,6 +419,27 @@ mutants! {
     TurnUnbounded, "turn-unbounded", "80e", "A turn applies all committed entries, however many bytes they touch.";
     ReplayUnbounded, "replay-unbounded", "80e", "Small entries that change large values make no snapshot due.";
     NoReserve, "no-reserve", "80e", "A full store refuses locks, and batches that free as much as they add.";
+
+    // Stops and failovers.
+    PatienceWithoutLimit, "patience-without-limit", "V1", "A node waits for three times its longest delay, however long that is.";
+    PatienceNeverHalves, "patience-never-halves", "V1", "A node stays patient long after its last delay.";
+    CrashedLeaderIsWaitedFor, "crashed-leader-is-waited-for", "V1", "Patient followers wait for a leader with lease reads whose links have closed.";
+    SoleVoterStepsDown, "sole-voter-steps-down", "V6", "The only voter steps down for a stalled disk.";
+    PatienceKeepsClients, "patience-keeps-clients", "C7", "A node that is cut off keeps its waiting clients until its patience is over.";
+    CutOffLeaderKeepsClients, "cut-off-leader-keeps-clients", "C7", "A leader that is cut off keeps its waiting clients until it steps down.";
+    PatienceKeepsObservers, "patience-keeps-observers", "C7", "A member that is cut off keeps its waiting observers until its patience is over.";
+    CrowdStays, "crowd-stays", "C7", "A node that is cut off keeps its waiting clients if they are many.";
+    StallSendsClientsAway, "stall-sends-clients-away", "C7", "A node takes its own pause for the silence of its cluster, and disconnects its clients.";
+    EndingNodeRefusesClients, "ending-node-refuses-clients", "C7", "A node that hands over serves no remote clients.";
+    StallsSlowTtls, "stalls-slow-ttls", "T2", "A turn of a patient leader counts for the default election timeout at most.";
+    NewcomerReplaysLog, "newcomer-replays-log", "V22", "A new receiver gets the frozen state of a slow one, however long the log after it is.";
+    SilentSuccessorIsNone, "silent-successor-is-none", "A5", "A temporary voter gives up on a paused successor before its deadline.";
+    SilentSuccessorCountsForEver, "silent-successor-counts-for-ever", "V2", "A temporary voter waits for a dead successor after its deadline.";
+    CrashedSuccessorCounts, "crashed-successor-counts", "A6", "A temporary voter waits for a successor whose port refuses connections.";
+    SilentSuccessorIsRemoved, "silent-successor-is-removed", "A6", "A leader removes a paused learner while temporary voters end.";
+    MinorityWaitsForHalf, "minority-waits-for-half", "A6", "Temporary voters that a majority needs wait for half of a long handover.";
+    MajorityHurries, "majority-hurries", "A5", "A temporary voter is overdue after 5 s, although a majority stays.";
+    LastVotersAreOverdue, "last-voters-are-overdue", "A5", "The last temporary voters are overdue before their deadline, so one successor replaces all.";
 }
 
 #[cfg(feature = "mutants")]

@@ -63,7 +63,7 @@ impl Snapshots {
         Snapshots {
             now: Instant::ZERO,
             compaction: Compaction::new(settings),
-            frozen: Frozen::default(),
+            frozen: Frozen::new(settings),
             transfers: Transfers::new(settings),
             catch_ups: CatchUps::new(settings),
             incoming: None,
@@ -168,10 +168,11 @@ impl Snapshots {
     }
 
     /// Handles a message about a snapshot. Returns `true` if the state was replaced. An error means that
-    /// the sender of the last message violated the protocol.
+    /// the sender of the last message violated the protocol. `has_observer_transfers` is as in [`Snapshots::finish`].
     pub(crate) fn receive_message(
         &mut self,
         message: SnapshotMessage,
+        has_observer_transfers: bool,
         raft: &mut Raft,
         kv: &mut Machine,
         requests: &mut PendingRequests,
@@ -180,7 +181,7 @@ impl Snapshots {
             SnapshotMessage::Received { from, transfer_id, last, offset } => {
                 self.transfers.on_acknowledgement(&from, transfer_id, last, offset, self.now, raft);
                 // If the only receiver has to begin again, it gets the current state.
-                self.frozen.drop_if_unusable(raft, !self.transfers.is_empty());
+                self.frozen.drop_if_unusable(raft, has_observer_transfers || !self.transfers.is_empty());
                 Ok(false)
             }
             SnapshotMessage::Chunk { from, chunk } => {
@@ -266,14 +267,21 @@ impl Snapshots {
         self.finish_install(raft, kv)
     }
 
-    /// Compacts the log, and answers expired requests for snapshots.
-    pub(crate) fn finish(&mut self, raft: &mut Raft, kv: &Machine, requests: &mut PendingRequests) {
+    /// Compacts the log, and answers expired requests for snapshots. With `has_observer_transfers`, an observer is
+    /// receiving the frozen state.
+    pub(crate) fn finish(
+        &mut self,
+        has_observer_transfers: bool,
+        raft: &mut Raft,
+        kv: &Machine,
+        requests: &mut PendingRequests,
+    ) {
         let wanted = self.compaction.releasable();
         let snapshot_cost = self.compaction.snapshot_cost(kv);
         if !self.transfers.is_empty() {
             self.transfers.drop_outdated(&self.frozen, raft);
         }
-        self.frozen.drop_if_unusable(raft, !self.transfers.is_empty());
+        self.frozen.drop_if_unusable(raft, has_observer_transfers || !self.transfers.is_empty());
         let up_to =
             self.catch_ups.limit_for_followers(wanted, snapshot_cost, self.now, &self.transfers, raft);
         let up_to = self.catch_ups.limit_for_state(up_to, self.frozen.needs_log_after(), raft);

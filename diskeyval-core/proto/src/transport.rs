@@ -184,7 +184,7 @@ pub(crate) enum Delivery {
     UpDamaged(NodeId),
     Down {
         peer: NodeId,
-        /// The connection ended without a goodbye, and this node did not close it.
+        /// The peer has stopped, or the connection has ended without a goodbye and this node did not close it.
         is_broken: bool,
     },
     /// A peer reports that another incarnation of this node is admitted.
@@ -548,7 +548,8 @@ impl Transport {
         if was_up {
             peer.link = None;
             self.metrics.links_down += 1;
-            let is_broken = matches!(why, CloseReason::Broken(_));
+            let is_broken = matches!(why, CloseReason::Broken(_))
+                || matches!(&why, CloseReason::Goodbye(text) if *text == CloseReason::Stopping.to_string());
             self.delivered.push_back(Delivery::Down { peer: link.who.clone(), is_broken });
         }
         let is_replaced = why == CloseReason::Replaced;

@@ -237,7 +237,16 @@ fn handing_over(fixture: &Fixture) {
     voters[0].node.stop();
     voters[0].wait_for(|standing| *standing == Standing::Stopping);
     assert_eq!(idle.read(&mut [0]).expect("the end of the connection"), 0);
+    let again = connect(voters[0].node.redis_addr().expect("it has the port").port());
+    assert!(again.is_err(), "the port closes before the client is disconnected");
     fixture.check("handing over", &voters[0]);
+    let client = fixture.client("app", &voters[0].node);
+    until("the client reads that its node serves, and ends", || {
+        let Ok(status) = diskeyval_mio::command::Operate::status(&client) else { return false };
+        let obstacles = status.discovery.iter().flat_map(|discovery| &discovery.obstacles);
+        status.standing == Standing::Member && obstacles.eq([&format!("{} is ending", voters[0].node.id())])
+    });
+    client.end();
     let _successor = fixture.start(&successor);
     voters[0].node.end();
 }
@@ -282,4 +291,21 @@ fn each_port_answers_as_the_manual_says() {
     });
     let all: BTreeSet<&str> = rows().map(|row| row[0]).collect();
     assert_eq!((all.len(), &*fixture.checked.lock().expect("no test has failed")), (9, &all));
+}
+
+#[test]
+fn a_remote_client_learns_of_a_majority_on_one_machine() {
+    let fixture = Fixture::new();
+    let mut configs = replicas::<3>(&fixture.secret).map(short_lived);
+    for (config, machine) in configs.iter_mut().zip(["a", "a", "b"]) {
+        config.discovery.iter_mut().for_each(|discovery| discovery.machine = Some(machine.into()));
+    }
+    let voters = configs.map(|config| fixture.start(&config));
+    let client = fixture.client("app", &voters[2].node);
+    until("the client's status names the machine", || {
+        let Ok(status) = diskeyval_mio::command::Operate::status(&client) else { return false };
+        let mut obstacles = status.discovery.iter().flat_map(|discovery| &discovery.obstacles);
+        obstacles.any(|text| text.starts_with("the machine a has 2 of 3 voters"))
+    });
+    client.end();
 }

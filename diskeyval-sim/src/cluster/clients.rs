@@ -50,8 +50,8 @@ pub(super) struct Client {
     wakes_at: Option<Time>,
     /// How many nodes have served it, one after the other.
     connections: u64,
-    /// The last of those nodes.
-    node: Option<usize>,
+    /// The last of those nodes, and the number of its run.
+    node: Option<(usize, u32)>,
     /// One of its leases has ended.
     pub(super) has_lost_lease: bool,
 }
@@ -211,7 +211,7 @@ impl World<'_> {
             if let Event::LinkUp { peer } = event {
                 self.clients[client].connections += 1;
                 connected = self.names.iter().position(|name| *name == peer);
-                self.clients[client].node = connected;
+                self.clients[client].node = connected.map(|node| (node, self.nodes[node].life));
             }
         }
         let (at, number) = (self.now, self.clients[client].number);
@@ -468,12 +468,15 @@ impl World<'_> {
 
     /// Returns the node that has served a client last.
     pub(crate) fn node_of_client(&self, number: u64) -> Option<usize> {
-        self.clients.iter().find(|client| client.number == number)?.node
+        Some(self.clients.iter().find(|client| client.number == number)?.node?.0)
     }
 
-    /// Returns the node that serves a client now.
+    /// Returns the node that serves a client now. A node that has restarted no longer does, although the client may not know that.
     pub(super) fn node_serving(&self, number: u64) -> Option<usize> {
-        self.clients.iter().find(|client| client.number == number && client.engine().is_connected())?.node
+        let client =
+            self.clients.iter().find(|client| client.number == number && client.engine().is_connected())?;
+        let (node, life) = client.node?;
+        (self.nodes[node].life == life && !self.nodes[node].is_mute()).then_some(node)
     }
 
     /// Returns how many nodes have served a client, one after the other.

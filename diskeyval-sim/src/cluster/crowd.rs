@@ -1,17 +1,12 @@
-//! A crowd of remote clients with the default timeouts, and the rule C7 for their calls and leases.
-//!
-//! A call has to succeed if its client was connected to a node that goes on running, and a healthy majority has had one leader throughout
-//! the second half of the call. Nodes that end count as healthy. A lease has to outlive outages of a quarter of its time to live.
+//! A crowd of remote clients with the default timeouts, which call and hold leases, and what the rules have to know about them.
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, ClientAccess, Op, Request, Term, Ticket};
+use diskeyval_core::{ClientAccess, Op, Request, Term, Ticket};
 
 use super::load::Load;
 use super::{Due, Time, World};
-use crate::rules::conduct::Checked;
-use crate::trace::observe::Violation;
-use crate::workload::clients::tell;
+use crate::rules::conduct::{check_call, check_lost_lease};
 use crate::workload::program::BUDGET;
 
 /// The number of the first client.
@@ -42,7 +37,7 @@ struct Call {
     /// `None` once the answer is checked.
     ticket: Option<Ticket>,
     began: Time,
-    /// The node to which the client was connected then.
+    /// The node to which the client was connected then, unless that node has fallen silent since.
     node: Option<usize>,
 }
 
@@ -63,7 +58,7 @@ impl World<'_> {
         (FIRST..).take(self.variants.crowd())
     }
 
-    /// Lets each client make calls for some time. With a `lasting` of zero, it makes no further one.
+    /// Lets each client make calls for some time.
     pub(crate) fn let_crowd_call(&mut self, lasting: Duration) {
         self.fleet.crowd.calls_until = self.now + lasting;
     }
@@ -85,10 +80,16 @@ impl World<'_> {
             crowd.outage += LOOK_EVERY;
         }
         for (place, number) in self.crowd().enumerate().take(self.fleet.crowd.calls.len()) {
+            if let Some(call) = &mut self.fleet.crowd.calls[place] {
+                call.node = call.node.filter(|node| !self.nodes[*node].is_mute());
+            }
             let last = self.fleet.crowd.calls[place];
             if let Some(call @ Call { ticket: Some(ticket), .. }) = last {
                 let Some(answer) = self.own_answer(ticket) else { continue };
-                self.judge(self.check_call(number, call, answer));
+                if call.node.is_some() {
+                    let led_since = leader.map(|_| self.fleet.crowd.leader.1);
+                    self.judge(check_call(number, answer, call.began + BUDGET / 2, led_since));
+                }
                 self.fleet.crowd.calls[place] = Some(Call { ticket: None, ..call });
             }
             if self.now < self.fleet.crowd.calls_until
@@ -100,12 +101,20 @@ impl World<'_> {
                 self.fleet.crowd.calls[place] = Some(Call { ticket, began: self.now, node });
             }
         }
-        self.judge(self.check_leases_of_crowd());
+        if let Some(ttl) = self.fleet.crowd.ttl
+            && let Some(client) =
+                self.clients.iter().find(|client| client.number >= FIRST && client.has_lost_lease)
+        {
+            self.judge(check_lost_lease(client.number, ttl, self.fleet.crowd.outage));
+        }
         self.schedule_in(LOOK_EVERY, Due::Load(Load::Crowd));
     }
 
     fn leader_of_healthy_majority(&self) -> Option<(usize, Term)> {
-        let (leader, term) = self.leader().filter(|_| !self.fleet.is_under_pressure)?;
+        if self.fleet.is_under_pressure || self.now < *self.fleet.queues_end_at {
+            return None;
+        }
+        let (leader, term) = self.leader()?;
         let is_healthy = |node: &usize| {
             let this = &self.nodes[*node];
             self.is_awake(*node) && this.opened && !this.stopped && self.network.are_connected(leader, *node)
@@ -116,28 +125,8 @@ impl World<'_> {
         (is_healthy(&leader) && healthy > voters.len() / 2).then_some((leader, term))
     }
 
-    fn check_call(&self, number: u64, call: Call, answer: &Answer) -> Checked {
-        let (leader, since) = self.fleet.crowd.leader;
-        let had_leader = leader.is_some() && since <= call.began + BUDGET / 2;
-        let had_node = call.node.is_some_and(|node| !self.nodes[node].is_mute());
-        if had_leader && had_node && !matches!(answer, Answer::Batched(Ok(_))) {
-            let (led, answer) = (self.now.since(since), tell(answer));
-            let what =
-                format!("a healthy majority has had its leader for {led:?}, and c{number} answers: {answer}");
-            return Err(Violation::new("C7", what));
-        }
-        Ok(())
-    }
-
-    fn check_leases_of_crowd(&self) -> Checked {
-        let Crowd { ttl: Some(ttl), outage, .. } = *self.fleet.crowd else { return Ok(()) };
-        match self.clients.iter().find(|client| client.number >= FIRST && client.has_lost_lease) {
-            Some(client) if outage < ttl / 4 => {
-                let what =
-                    format!("c{} has lost a lease of {ttl:?}, after an outage of {outage:?}", client.number);
-                Err(Violation::new("C7", what))
-            }
-            _ => Ok(()),
-        }
+    /// Returns how often the clients have connected to a node.
+    pub(crate) fn connections_of_crowd(&self) -> u64 {
+        self.crowd().map(|number| self.connections_of_client(number)).sum()
     }
 }

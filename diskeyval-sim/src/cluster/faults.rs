@@ -244,7 +244,7 @@ impl World<'_> {
     }
 
     /// Blocks the directions that meet a condition.
-    pub(super) fn block_for(&mut self, which: impl Fn(usize, usize) -> bool, lasting: Duration) {
+    pub(crate) fn block_for(&mut self, which: impl Fn(usize, usize) -> bool, lasting: Duration) {
         let pairs = self.network.pairs(which);
         if !pairs.is_empty() {
             let direction = |(from, to): &(usize, usize)| match pairs.contains(&(*to, *from)) {

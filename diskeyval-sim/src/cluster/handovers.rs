@@ -70,9 +70,10 @@ impl World<'_> {
             .map(|(this, _)| this)
     }
 
-    /// Returns whether a member runs or is paused, does not end, and has always had room.
+    /// Returns whether a member runs or is paused, does not end, and has always had room. Of a process that has started again,
+    /// a voter may only know that its port has refused connections.
     fn can_succeed(&self, seat: &Seat) -> bool {
-        self.process_in(seat).is_some_and(|this| !this.is_ending && !this.was_full)
+        self.process_in(seat).is_some_and(|this| !this.is_ending && !this.was_full && this.life == 1)
     }
 
     /// Returns the rest of the voters. While links may be down or slow, a node can take the rest for a minority.

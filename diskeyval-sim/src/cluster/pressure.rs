@@ -47,6 +47,7 @@ impl World<'_> {
     pub(crate) fn set_pressure(&mut self, is_on: bool) {
         self.say(&[], || format!("the shortages {}", if is_on { "begin" } else { "end" }));
         self.fleet.is_under_pressure = is_on;
+        *self.fleet.queues_end_at = self.network.last_arrival();
         (0..self.nodes.len()).for_each(|node| self.press(node));
     }
 

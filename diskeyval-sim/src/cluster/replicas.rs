@@ -8,7 +8,7 @@ use core::time::Duration;
 use diskeyval_core::inspect::Members;
 use diskeyval_core::{Address, Engine, Incarnation, Index, NodeId, Request};
 use diskeyval_host::simulation::{Signalled, node_of_superblock};
-use diskeyval_proto::internal::SmallMap;
+use diskeyval_proto::internal::{STEPS_DOWN, SmallMap};
 
 use super::crowd::Crowd;
 use super::load::Load;
@@ -35,6 +35,8 @@ pub(crate) struct Fleet {
     pub(crate) grace: Option<Duration>,
     pub(super) crowd: Unhashed<Crowd>,
     pub(super) is_under_pressure: bool,
+    /// When the last bytes arrive that were queued during the shortages.
+    pub(super) queues_end_at: Unhashed<Time>,
     /// The highest commit index at the last look, and when a replica last lacked that entry.
     pub(super) lag: Unhashed<(Index, Time)>,
     /// What each replica has decided.
@@ -304,7 +306,10 @@ impl World<'_> {
             let other = self.names.iter().position(|name| name == id);
             other.is_some_and(|other| self.environment_of(other) != Some(own))
         };
-        let checked = self.conduct.replicas.check_members(members, is_foreign);
+        let mut checked = self.conduct.replicas.check_members(members, is_foreign);
+        if !self.fleet.is_founded {
+            checked = checked.and(self.conduct.replicas.check_founders(members));
+        }
         if self.engine(node).is_some_and(Engine::is_leader) {
             self.see_change(&members.clone());
         }
@@ -313,7 +318,7 @@ impl World<'_> {
 
     /// Notes a decision of a replica, which may be the cue for the steps of the plan. The reason of a leader that steps down is none.
     pub(super) fn see_decision(&mut self, node: usize, what: &str) {
-        if let Some(replica) = self.nodes[node].replica.filter(|_| !what.starts_with("steps down")) {
+        if let Some(replica) = self.nodes[node].replica.filter(|_| !what.starts_with(STEPS_DOWN)) {
             self.fleet.decisions.push((replica, what.into()));
             self.count_for_cue();
         }

@@ -161,6 +161,12 @@ impl<T: Default> Network<T> {
         self.uplinks[node] = uplink;
     }
 
+    /// Returns when the last bytes arrive that have been sent so far.
+    pub(crate) fn last_arrival(&self) -> Time {
+        let sides = self.conns.iter().flatten().flat_map(|conn| &conn.sides);
+        sides.map(|side| side.pipe.last).max().unwrap_or_default()
+    }
+
     /// Gives the faults of one node's links to another node, which has taken over its machine.
     pub(crate) fn hand_over(&mut self, from: usize, to: usize) {
         self.routes.swap(from, to);

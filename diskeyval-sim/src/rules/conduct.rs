@@ -1,6 +1,7 @@
 //! Rules about how processes behave, which need more than the [`Checker`](crate::observe::Checker) trait shows: their dials,
 //! timers and connections, and which program they run. Every run has them.
 
+mod calls;
 mod calm;
 mod connections;
 mod endings;
@@ -19,6 +20,7 @@ use diskeyval_core::NodeId;
 use diskeyval_core::inspect::Members;
 
 use crate::trace::observe::{Time, Turn, Violation};
+pub(crate) use calls::{check_call, check_lost_lease};
 use calm::Calm;
 pub(crate) use calm::{MAX_PATIENCE, longest_wait};
 pub(crate) use connections::{Peer, check_close};

@@ -158,10 +158,7 @@ fn an_invalid_schedule_is_refused_with_a_remedy() {
 fn a_failing_run_exits_with_1_and_prints_how_to_repeat_it() {
     let schedule = file("hopeless.schedule", HOPELESS);
     let printed = prints(1, &["replay", path(&schedule)]);
-    assert!(
-        printed.contains("violated: V1: the surviving majority has no leader that all of it follows"),
-        "{printed}"
-    );
+    assert!(printed.contains("violated: V1: the surviving majority holds no election within"), "{printed}");
     assert!(printed.starts_with("faults: 1 crash\nverdict: failed, V1 is violated\n"), "{printed}");
     assert!(printed.contains(". The nodes report: no leader: "), "{printed}");
     assert!(printed.ends_with(&format!("replay: cargo sim replay {}\n", path(&schedule))), "{printed}");

@@ -167,6 +167,12 @@ mod tests {
             |place: &str| verdict(&node(1)).replace(", the", &format!(", all voters are {place}, the"));
         assert_eq!(verdict(&status), expected("on the machine m in the zone z"));
         status.members[2].machine = Some("other".into());
+        assert!(
+            verdict(&status).starts_with("degraded: the machine m has 2 of 3 voters"),
+            "{}",
+            verdict(&status)
+        );
+        status.members[1].machine = Some("third".into());
         assert_eq!(verdict(&status), expected("in the zone z"));
         status.members[2].zone = None;
         assert_eq!(verdict(&status), verdict(&node(1)));

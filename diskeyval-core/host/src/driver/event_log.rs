@@ -179,7 +179,10 @@ fn is_orderly_change(event: &Event) -> bool {
             |reason: &CloseReason| why == reason || *why == CloseReason::Goodbye(reason.to_string());
         return [CloseReason::Starting, CloseReason::Stopping, CloseReason::Removed].iter().any(is_reason);
     }
-    matches!(event, Event::LinkUp { .. } | Event::Decision { .. })
+    match event {
+        Event::Decision { what, .. } => !what.starts_with(diskeyval_proto::internal::STEPS_DOWN),
+        _ => matches!(event, Event::LinkUp { .. }),
+    }
 }
 
 /// The reasons for which links end while nodes come and go, apart from those with details.

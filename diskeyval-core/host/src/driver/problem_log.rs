@@ -122,6 +122,7 @@ fn due_at(kind: ProblemKind, began: Instant, changed_at: Instant) -> Instant {
         | ProblemKind::MemberLags
         | ProblemKind::TooFewVoters
         | ProblemKind::MajorityInZone
+        | ProblemKind::MajorityOnMachine
         | ProblemKind::Discovery => (began + PATIENCE).max(began.min(changed_at) + PATIENCE_AFTER_CHANGE),
     }
 }
@@ -129,14 +130,14 @@ fn due_at(kind: ProblemKind, began: Instant, changed_at: Instant) -> Instant {
 /// Returns `true` if one kind of problem takes the place of another in the list, which therefore has not ended.
 fn hides(one: ProblemKind, other: ProblemKind) -> bool {
     use ProblemKind::{
-        Discovery, MajorityInZone, MemberDown, MemberLags, NoQuorum, NotServing, QuotaFull, QuotaNear,
-        TooFewVoters,
+        Discovery, MajorityInZone, MajorityOnMachine, MemberDown, MemberLags, NoQuorum, NotServing,
+        QuotaFull, QuotaNear, TooFewVoters,
     };
     matches!(
         (one, other),
         (QuotaFull, QuotaNear)
             | (NoQuorum, MemberDown | MemberLags | Discovery)
-            | (NotServing, TooFewVoters | MajorityInZone)
+            | (NotServing, TooFewVoters | MajorityInZone | MajorityOnMachine)
     )
 }
 

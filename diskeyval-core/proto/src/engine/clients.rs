@@ -43,9 +43,6 @@ const MAX_PENDING: [(usize, &str); 2] = [(4096, "requests"), (16_384, "watches")
 /// The bytes of results that a session can always keep.
 const GUARANTEED_RESULT_BYTES: usize = 64 << 10;
 
-/// The largest number of clients that a node without a leader disconnects at once. Their handshakes cost another node little.
-const MAX_CLIENTS_SENT_AWAY: usize = 64;
-
 /// How many forced releases of locks are kept for the event log, which reads them once a second.
 const MAX_FORCED_RELEASES: usize = 64;
 
@@ -61,8 +58,6 @@ pub(super) struct Clients {
     /// The bytes that the keys of all pending reads of several keys take.
     key_bytes: usize,
     scans: KeptScans,
-    /// When this node last knew a leader.
-    leader_known_at: Instant,
     /// How long the requests of clients took, for the status.
     pub(super) latencies: Latencies,
     /// Statistics by name: of remote clients (index 0), and of observers (index 1).
@@ -132,15 +127,9 @@ impl Clients {
         self.callers[0].list("client").chain(self.callers[1].list("observer")).collect()
     }
 
-    /// Returns the clients that wait for more than a watch, and had better ask another node. Returns none if there are more than
-    /// [`MAX_CLIENTS_SENT_AWAY`]: they leave by themselves later.
-    #[cold]
-    pub(super) fn waiting_clients_if_few(&self, transport: &Transport) -> Vec<ConnId> {
-        let waits =
-            |(conn, counts): &(&ConnId, &Counts)| counts.all[0] > 0 && !transport.clients.is_observer(**conn);
-        let waiting: Vec<ConnId> =
-            self.counts.iter().filter(waits).map(|(conn, _)| *conn).take(MAX_CLIENTS_SENT_AWAY + 1).collect();
-        if waiting.len() > MAX_CLIENTS_SENT_AWAY { Vec::new() } else { waiting }
+    /// Returns the clients and observers that wait for more than a watch.
+    pub(super) fn waiting(&self) -> impl Iterator<Item = ConnId> {
+        self.counts.iter().filter(|(_, counts)| counts.all[0] > 0).map(|(conn, _)| *conn)
     }
 
     /// Changes the statistics of a client.
@@ -230,15 +219,6 @@ impl Clients {
             server.check_results()?;
         }
         Ok(())
-    }
-
-    /// Records whether this node knows a leader now, and returns for how long it has known none.
-    pub(super) fn leaderless_for(&mut self, knows_leader: bool, now: Instant) -> Duration {
-        if knows_leader {
-            self.leader_known_at = now;
-            return Duration::ZERO;
-        }
-        now.since(self.leader_known_at)
     }
 
     /// Drops the scans that clients have not continued in time, and the scans that keep more than `max_pinned_bytes` bytes alive.

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::Finding;
 use super::scene::{self, Scene, serves, takes_part};
 use crate::small::SmallMap;
-use crate::types::{DiscoveryStatus, NodeId, Part, Standing, Status};
+use crate::types::{DiscoveryStatus, MemberStatus, NodeId, Part, Standing, Status};
 
 fn discovering<'s>(scene: &Scene<'s>) -> impl Iterator<Item = (&'s Status, &'s DiscoveryStatus)> {
     scene
@@ -42,29 +42,43 @@ pub(super) fn obstacles(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Reports too few voters, and a majority of them in one zone. During a change, the new voters count.
+/// Reports too few voters, and a majority of them in one zone or on one machine. During a change, the new voters count.
 pub(super) fn voters(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
-    let serving = || scene.views.iter().filter(|view| serves(view));
-    let voters = || scene.members.iter().filter(|member| member.part != Part::Going);
-    let count = voters().count();
-    let wanted = serving().filter_map(|view| Some(view.discovery.as_ref()?.voters)).min();
+    let voters: Vec<&NodeId> =
+        scene.members.iter().filter(|member| member.part != Part::Going).map(|member| member.id).collect();
+    let count = voters.len();
+    let serving = scene.views.iter().filter(|view| serves(view));
+    let wanted = serving.filter_map(|view| Some(view.discovery.as_ref()?.voters)).min();
     if let Some(wanted) = wanted.filter(|wanted| (1..*wanted).contains(&count)) {
         findings.push(Finding::TooFewVoters { voters: count, wanted });
     }
-
-    let members = serving().flat_map(|view| &view.members).filter(|member| member.part != Part::Stranger);
-    let mut zones: SmallMap<&String, Vec<NodeId>> =
-        members.filter_map(|member| Some((member.zone.as_ref()?, Vec::new()))).collect();
-    // A single voter cannot be spread.
-    if zones.len() < 2 || count < 2 {
-        return;
+    if let Some((zone, nodes)) = place_of_majority(scene, &voters, |member| member.zone.as_ref()) {
+        findings.push(Finding::MajorityInZone { zone, nodes, voters: count });
     }
-    for voter in voters() {
-        if let Some(zone) = serving().find_map(|view| scene::member(view, voter.id)?.zone.as_ref()) {
-            zones.entry(zone).or_default().push(voter.id.clone());
+    if let Some((machine, nodes)) = place_of_majority(scene, &voters, |member| member.machine.as_ref()) {
+        findings.push(Finding::MajorityOnMachine { machine, nodes, voters: count });
+    }
+}
+
+/// Returns the place that has a majority of the voters, and these voters, if the members are in two places or more.
+fn place_of_majority(
+    scene: &Scene<'_>,
+    voters: &[&NodeId],
+    place_of: fn(&MemberStatus) -> Option<&String>,
+) -> Option<(String, Vec<NodeId>)> {
+    let serving = || scene.views.iter().filter(|view| serves(view));
+    let members = serving().flat_map(|view| &view.members).filter(|member| member.part != Part::Stranger);
+    let mut places: SmallMap<&String, Vec<NodeId>> =
+        members.filter_map(|member| Some((place_of(member)?, Vec::new()))).collect();
+    // A single voter cannot be spread.
+    if places.len() < 2 || voters.len() < 2 {
+        return None;
+    }
+    for voter in voters {
+        if let Some(place) = serving().find_map(|view| place_of(scene::member(view, voter)?)) {
+            places.entry(place).or_default().push((*voter).clone());
         }
     }
-    if let Some((zone, nodes)) = zones.into_iter().find(|(_, nodes)| nodes.len() > count / 2) {
-        findings.push(Finding::MajorityInZone { zone: zone.clone(), nodes, voters: count });
-    }
+    let (place, nodes) = places.into_iter().find(|(_, nodes)| nodes.len() > voters.len() / 2)?;
+    Some((place.clone(), nodes))
 }

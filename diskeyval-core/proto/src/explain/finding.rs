@@ -306,6 +306,17 @@ pub enum Finding {
         /// Number of all voters.
         voters: usize,
     },
+    /// The members are on several machines, and one machine has a majority of the voters: its loss stops the cluster. Source: `machine`
+    /// of `members`.
+    #[non_exhaustive]
+    MajorityOnMachine {
+        /// The machine.
+        machine: String,
+        /// The voters on it.
+        nodes: Vec<NodeId>,
+        /// Number of all voters.
+        voters: usize,
+    },
     /// Something else keeps a node with discovery from finding replicas, or from repairing the cluster. Source: `obstacles` of
     /// `discovery`.
     #[non_exhaustive]

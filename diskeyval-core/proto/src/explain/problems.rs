@@ -69,6 +69,8 @@ kinds! {
     TooFewVoters = "too_few_voters",
     /// One of several zones has a majority of the voters.
     MajorityInZone = "majority_in_zone",
+    /// One of several machines has a majority of the voters.
+    MajorityOnMachine = "majority_on_machine",
     /// Another obstacle of discovery.
     Discovery = "discovery",
     /// Replicas trust several secrets, and none has changed its secrets for a minute.
@@ -182,6 +184,7 @@ fn classify(finding: &Finding) -> Option<(ProblemKind, &str)> {
         Finding::OtherCluster { .. } => (ProblemKind::TwoClusters, ""),
         Finding::TooFewVoters { .. } => (ProblemKind::TooFewVoters, ""),
         Finding::MajorityInZone { .. } => (ProblemKind::MajorityInZone, ""),
+        Finding::MajorityOnMachine { .. } => (ProblemKind::MajorityOnMachine, ""),
         Finding::DiscoveryObstacle { why, .. } => (ProblemKind::Discovery, why),
     })
 }

@@ -180,6 +180,13 @@ impl fmt::Display for Finding {
                 nodes.len(),
                 commas(nodes)
             ),
+            Finding::MajorityOnMachine { machine, nodes, voters } => write!(
+                f,
+                "the machine {machine} has {} of {voters} voters ({}), so its loss would stop the cluster: the voters need three machines \
+                 or more",
+                nodes.len(),
+                commas(nodes)
+            ),
             Finding::SlowVoters { node, voters, took, election_timeout } => write!(
                 f,
                 "{node} has waited {} ms for {} to store a vote or an entry, too long for the election timeout. That takes one \

@@ -3,14 +3,27 @@
 //! A member *ends* when its process is asked to stop. Its *successor* is the replica that takes its vote. The data of a
 //! *temporary* voter disappears with it, and that of a *lasting* voter stays in its directory.
 //!
-//! - A member that ends takes part until it is removed. It gives up after `handoverMs` in which no successor has made progress.
-//! - For a temporary voter, no time counts as without progress while a successor could still get its data. Reports of progress
-//!   need a leader, and wait on narrow links.
-//! - A voter with a lasting directory keeps its vote for [`STOP_TOGETHER`]. Then it may stop as a voter, if nobody can succeed it
-//!   and the lasting voters that stay are a majority.
-//! - A voter is overdue after half of `handoverMs` without progress, or the same time before the platform kills it. Then
-//!   the leader removes the temporary voters that end, if another voter remains. Until then, the cluster survives the loss
-//!   of that other voter instead.
+//! A member that ends takes part until the leader has removed it. Four terms decide when it gives up:
+//!
+//! - The *deadline* is `handoverMs` before the platform kills the process, but no earlier than half of the grace.
+//! - A *successor* is a learner or a new voter that has joined, has room, and does not end. Until the deadline it counts even
+//!   if it is silent, since it may only be paused, but not if its port refuses connections. Afterwards it needs a link, and so
+//!   does a majority.
+//! - The *quiet* is the time without a report of a successor's progress and, for a temporary voter, without a successor.
+//! - The *rest* are the other voters that are linked, and stay or last.
+//!
+//! | The node | is overdue at the deadline, or after a quiet of | stops, unless it is removed |
+//! |---|---|---|
+//! | Nobody counts on it | | at once |
+//! | Lasting, and it can be spared ([`Voters::can_spare`]) | | after [`STOP_TOGETHER`] |
+//! | Any other lasting voter | half of `handoverMs` | after a quiet of `handoverMs` |
+//! | Temporary, and the rest is a majority | half of `handoverMs` | the same |
+//! | Temporary, and the rest is a minority | the same, but at most [`MINORITY_QUIET`] | the same |
+//! | Temporary, and there is no rest | never | the same |
+//!
+//! Once a voter is *overdue*, the leader removes the temporary voters that end, with or without successors. Until then, the
+//! cluster survives the loss of the rest instead. A voter cannot take that notice back, so it gives the notice only if the
+//! leader can act on it, or the kill is near.
 
 mod progress;
 #[cfg(test)]
@@ -27,6 +40,9 @@ pub(crate) use progress::{CatchUps, ProgressSample};
 
 /// If all replicas stop within this time, the same voters are needed at the next start.
 pub(crate) const STOP_TOGETHER: Duration = Duration::from_millis(1500);
+
+/// The longest quiet of a temporary voter whose kill could take the majority. A machine that shuts down may cut the grace to 10 s.
+const MINORITY_QUIET: Duration = Duration::from_secs(5);
 
 /// How a node ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -56,8 +72,32 @@ pub(crate) struct Situation {
     pub(crate) is_free: bool,
     /// Waiting would gain nothing ([`Voters::can_spare`]).
     pub(crate) can_be_spared: bool,
-    /// Its data goes with it, and a successor could get that data: the successor is linked, stays and has room, and a majority is linked.
-    pub(crate) is_awaited: bool,
+    /// `None` unless it is a voter whose data goes with it.
+    pub(crate) temporary: Option<TemporaryVoter>,
+}
+
+/// Who could keep the data of a temporary voter that ends.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TemporaryVoter {
+    pub(crate) successor: Successor,
+    pub(crate) rest: Rest,
+}
+
+/// The best successor of a voter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Successor {
+    None,
+    /// It has no link, or a majority has none.
+    Silent,
+    Linked,
+}
+
+/// The other voters that are linked, and stay or last.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Rest {
+    None,
+    Minority,
+    Majority,
 }
 
 /// What a member knows of the voters, without asking the leader.
@@ -100,8 +140,6 @@ impl Voters {
 pub(crate) enum Step {
     /// Send the notice to the members.
     Notify,
-    /// Keep running.
-    Stay(&'static str),
     /// Stop the node.
     Stop(&'static str),
 }
@@ -112,57 +150,48 @@ pub(crate) struct Handover {
     pub(crate) departure: Departure,
     /// The notice that was last sent to the members.
     pub(crate) notice: Option<Notice>,
-    /// `handoverMs`: how long the node waits without progress.
+    /// `handoverMs`: the quiet after which the node stops.
     timeout: Duration,
-    /// When the node becomes overdue despite any progress, because the platform will soon kill it.
-    overdue_at: Instant,
-    /// When a successor last made progress, or the handover began.
-    progress_at: Instant,
-    /// Since when no successor has been waiting for this node's data. `None` while one is ([`Situation::is_awaited`]).
-    unawaited_since: Option<Instant>,
-    /// [`Step::Stay`] was returned, which happens only once.
-    has_reported_stay: bool,
+    /// When the node becomes overdue in any case, because the platform will soon kill it.
+    deadline: Instant,
+    /// When the quiet began. `None` while a successor of this temporary voter counts.
+    quiet_since: Option<Instant>,
 }
 
 impl Handover {
     /// Begins a handover. `grace` is the time from `began` until the platform kills the process.
     pub(crate) fn new(departure: Departure, began: Instant, timeout: Duration, grace: Duration) -> Handover {
         mutate!(grace, GraceIgnored => timeout, GraceNeverEnds => grace * 100);
-        Handover {
-            departure,
-            notice: None,
-            timeout,
-            overdue_at: began + grace.saturating_sub(timeout.min(grace) / 2),
-            progress_at: began,
-            unawaited_since: Some(began),
-            has_reported_stay: false,
-        }
+        let time_for_removal = timeout.min(grace / 2);
+        let deadline = began + grace.saturating_sub(time_for_removal);
+        Handover { departure, notice: None, timeout, deadline, quiet_since: Some(began) }
     }
 
-    /// Records that a successor has made progress, which restarts the timeout.
+    /// Records that a successor has made progress, which restarts the quiet.
     pub(crate) fn record_progress(&mut self, now: Instant) {
         if is(Mutant::FixedDeadline) {
             return;
         }
-        self.progress_at = now;
+        if let Some(quiet_since) = &mut self.quiet_since {
+            *quiet_since = now;
+        }
+    }
+
+    /// Returns `true` if this node has run for longer than `handoverMs`, and stays because a successor could still get its data.
+    pub(crate) fn is_held_by_successor(&self, now: Instant) -> bool {
+        self.quiet_since.is_none()
+            && self.notice.is_some_and(|notice| now.since(notice.since) >= self.timeout)
     }
 
     /// Returns the next step that is due.
     pub(crate) fn step(&mut self, now: Instant, situation: Situation) -> Option<Step> {
-        // The time for new links begins when this node notices the loss, which a pause of its own may have caused.
-        let is_awaited = situation.is_awaited && self.departure == Departure::End;
-        mutate!(is_awaited, LastHolderGivesUp => false);
-        if is_awaited {
-            self.unawaited_since = None;
-        } else if self.unawaited_since.is_none() {
-            self.unawaited_since = Some(now);
-        }
-        let without_progress = now.since(self.progress_at);
-        let waited_in_vain = without_progress.min(now.since(self.unawaited_since.unwrap_or(now)));
+        let quiet = self.update_quiet(now, situation);
         let is_overdue = self.notice.is_some_and(|notice| notice.is_overdue)
-            || now >= self.overdue_at
-            || waited_in_vain >= self.timeout / 2;
-        mutate!(is_overdue, AwaitedVoterIsOverdue => is_overdue || without_progress >= self.timeout / 2);
+            || now >= self.deadline
+            || self.overdue_after(situation).is_some_and(|limit| quiet >= limit);
+        mutate!(is_overdue, AwaitedVoterIsOverdue => {
+            is_overdue || self.notice.is_some_and(|notice| now.since(notice.since) >= self.timeout / 2)
+        });
         mutate!(is_overdue, EarlyRemoval => true);
         match self.notice {
             None if situation.is_busy => None,
@@ -171,14 +200,8 @@ impl Handover {
                     Some(Step::Stop("stops, since no other member counts on it"))
                 } else if situation.can_be_spared && now.since(notice.since) >= STOP_TOGETHER {
                     Some(Step::Stop("stops as a member, since it has no successor"))
-                } else if without_progress < self.timeout {
-                    None
-                } else if waited_in_vain >= self.timeout {
+                } else if quiet >= self.timeout {
                     Some(Step::Stop("stops as a member, since it was not replaced in time"))
-                } else if situation.is_awaited && !self.has_reported_stay {
-                    self.has_reported_stay = true;
-                    let why = "stays although its successor makes no progress, since its data would go with it: check that successor";
-                    Some(Step::Stay(why))
                 } else {
                     None
                 }
@@ -188,6 +211,40 @@ impl Handover {
                 self.notice = Some(Notice { departure: self.departure, since, is_overdue });
                 Some(Step::Notify)
             }
+        }
+    }
+
+    /// Ends or begins the quiet, and returns how long it has lasted.
+    fn update_quiet(&mut self, now: Instant, situation: Situation) -> Duration {
+        let successor = situation.temporary.map_or(Successor::None, |voter| voter.successor);
+        let counts = match successor {
+            Successor::None => false,
+            Successor::Silent => now < self.deadline,
+            Successor::Linked => true,
+        };
+        mutate!(counts, SilentSuccessorIsNone => successor == Successor::Linked);
+        mutate!(counts, SilentSuccessorCountsForEver => successor != Successor::None);
+        mutate!(counts, LastHolderGivesUp => false);
+        if counts && self.departure == Departure::End {
+            self.quiet_since = None;
+            return Duration::ZERO;
+        }
+        // The quiet begins when this node notices the loss. A pause of its own may have broken its links, and new ones take time.
+        now.since(*self.quiet_since.get_or_insert(now))
+    }
+
+    /// Returns the quiet after which this node is overdue. `None` means never.
+    fn overdue_after(&self, situation: Situation) -> Option<Duration> {
+        let half = self.timeout / 2;
+        let Some(TemporaryVoter { rest, .. }) = situation.temporary else { return Some(half) };
+        mutate!(rest, MinorityWaitsForHalf => if rest == Rest::Minority { Rest::Majority } else { rest });
+        mutate!(rest, MajorityHurries => if rest == Rest::Majority { Rest::Minority } else { rest });
+        mutate!(rest, LastVotersAreOverdue => if rest == Rest::None { Rest::Minority } else { rest });
+        match rest {
+            Rest::Majority => Some(half),
+            Rest::Minority => Some(half.min(MINORITY_QUIET)),
+            // The leader could remove nobody now, and would later let the first successor replace all voters.
+            Rest::None => None,
         }
     }
 }
@@ -208,13 +265,12 @@ impl Roles {
         let missing = if has_staying_voter { wanted.saturating_sub(next.len()) } else { usize::MAX };
         next.extend(ending.iter().filter(|voter| voter.departure == Some(Departure::End)).take(missing));
 
-        let ends_with_its_data = |voter: &Observed| voter.departure.is_some() && voter.profile.is_temporary;
         let removes_temporary = self.present_voters().any(|voter| voter.is_overdue)
-            && self.present_voters().any(ends_with_its_data);
+            && self.present_voters().any(Observed::ends_with_its_data);
         mutate!(removes_temporary, TemporaryStaysMember => false);
         if removes_temporary {
             let mut remaining: Vec<&Observed> =
-                next.iter().copied().filter(|voter| !ends_with_its_data(voter)).collect();
+                next.iter().copied().filter(|voter| !voter.ends_with_its_data()).collect();
             // This is the last moment at which a majority can do without the voters that do not answer.
             let answers = |voter: &&Observed| voter.health <= Health::Lagging;
             if remaining.iter().copied().filter(answers).count() <= remaining.len() / 2

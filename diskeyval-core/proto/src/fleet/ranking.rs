@@ -4,7 +4,7 @@
 //! priority, uptime. The leader makes the first of these changes that can begin at once:
 //!
 //! 1. Voters that are silent, unfit or ending are replaced, and missing ones are added, in one step. An unfit one stays a learner.
-//! 2. Learners that are silent or ending are removed.
+//! 2. Learners that are silent or ending are removed. While a temporary voter ends, silent ones stay if there is room.
 //! 3. A learner takes the vote of a voter that ranks lower: at once if only its directory lasts, and otherwise in a calm cluster.
 //! 4. A replica becomes a learner. If it should vote and finds no free slot, the worst learner becomes an observer.
 //!
@@ -65,7 +65,7 @@ pub(crate) struct Observed {
     pub(crate) departure: Option<Departure>,
     /// It has only just begun to end, and the other replicas may be about to end, too.
     pub(crate) keeps_vote: bool,
-    /// It has waited for half of its handover.
+    /// It has waited for too long, or will soon be killed (`handover.rs`).
     pub(crate) is_overdue: bool,
     /// It runs an earlier release, which would lose its leases with its membership. So it is not removed to make room.
     pub(crate) must_stay_member: bool,
@@ -80,6 +80,11 @@ impl Observed {
     /// Returns `true` if it should lose its vote: it is ending, unfit or silent.
     pub(super) fn is_going(&self) -> bool {
         (self.departure.is_some() && !self.keeps_vote) || self.health >= Health::Unfit
+    }
+
+    /// Returns `true` if it is ending, and its data goes with it.
+    pub(super) fn ends_with_its_data(&self) -> bool {
+        self.departure.is_some() && self.profile.is_temporary
     }
 
     fn describe_removal(&self) -> String {
@@ -278,8 +283,11 @@ impl Roles {
 
     /// Returns the removal of a learner that is ending or silent (change 2).
     fn remove_learner(&self) -> Option<Choice> {
+        // A silent learner may be a paused successor. The membership is all that tells the ending voters to wait for it.
+        let keeps_silent = self.present_voters().any(Observed::ends_with_its_data) && self.has_room();
+        mutate!(keeps_silent, SilentSuccessorIsRemoved => false);
         let goes = |learner: &&Observed| {
-            let goes = learner.departure.is_some() || learner.health == Health::Silent;
+            let goes = learner.departure.is_some() || (learner.health == Health::Silent && !keeps_silent);
             mutate!(goes, SilentLearnerStays => learner.departure.is_some());
             goes
         };

@@ -7,8 +7,8 @@ use crate::raft::leader::Leader;
 use crate::raft::quorum::reached;
 use crate::types::{EntryId, Instant, VoterSet};
 
-/// The result of the last check. It stays valid until its time is over, unless a follower is removed: later contacts
-/// can only extend it.
+/// The result of the last check. It stays valid until its time is over, unless a follower is removed or the patience
+/// falls: later contacts can only extend it.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct KnownQuorum {
     /// The configuration, and whether only its outgoing half counted.
@@ -48,7 +48,7 @@ impl Leader {
     }
 
     /// Returns the last time at which the leader had contact with a majority. `None`: there was none yet.
-    fn quorum_last_contact(&self, common: &Common) -> Option<Instant> {
+    pub(super) fn quorum_last_contact(&self, common: &Common) -> Option<Instant> {
         // Until the first entry of a change of voters is committed, incoming voters cannot cost the leader
         // its office; see `change.rs`.
         let skipped_halves = usize::from(self.can_undo_change(common));

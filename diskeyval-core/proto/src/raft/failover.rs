@@ -10,6 +10,8 @@
 //! 4. Released voters ask for pre-votes in turn, again and again: others may see the close later, or have longer logs. A new term
 //!    or the election timer ends the turns. Granting a pre-vote pauses them, and so does a pre-vote that came just before the
 //!    release.
+//! 5. A bound voter begins its turns when its promise ends. It does not wait for its election timer, which patience may have
+//!    made long.
 //!
 //! A released node stays a follower of its leader until a majority is released, too. So a single broken link changes nothing else.
 
@@ -38,7 +40,7 @@ pub(super) struct Failover {
     pub(super) refused_at: Option<Instant>,
 }
 
-/// The times at which a released voter asks for pre-votes. The voters take turns, so that they do not split
+/// The times at which a voter that has lost its leader asks for pre-votes. The voters take turns, so that they do not split
 /// the vote.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct FailoverTurns {
@@ -54,7 +56,7 @@ impl Common {
     /// Records a message of the leader, which renews this node's loyalty.
     #[inline]
     pub(super) fn record_leader_contact(&mut self, leader: &NodeId) {
-        self.end_leader_silence();
+        self.measure_leader_silence();
         self.election.leader_contact = Some(self.now);
         self.election.failover.is_released = false;
         let has_declared = self.peers.without_lease_reads.contains(leader);
@@ -70,6 +72,23 @@ impl Common {
     /// election timeout is known to be longer than that.
     fn pause_for_other(&self) -> Duration {
         self.settings.election_timeout / 3
+    }
+
+    /// Returns the turns of this voter, which share the time from `earliest` on with those of the other voters.
+    fn plan_turns(&self, lost_leader: &NodeId, earliest: Instant) -> FailoverTurns {
+        let own_rank = self.rank(&self.id);
+        let others = self.configuration().names().filter(|id| *id != lost_leader && **id != self.id);
+        let mut voters_before = 0;
+        let mut voters = 1;
+        for id in others {
+            voters_before += u32::from(self.rank(id) < own_rank);
+            voters += 1;
+        }
+        let turn = self.settings.heartbeat / TURNS_PER_HEARTBEAT;
+        let refused_at = self.election.failover.refused_at;
+        mutate!(refused_at, LateVoterCompetes => None);
+        let begin = refused_at.map_or(earliest, |at| earliest.max(at + self.pause_for_other()));
+        FailoverTurns { next_at: begin + turn * voters_before, period: turn * voters, pre_vote: None }
     }
 
     /// Returns the position of a voter in the order of turns: preferred leaders come first.
@@ -106,7 +125,7 @@ impl Raft {
         }
     }
 
-    /// Handles a link that the peer has closed without a goodbye, after [`Raft::link_down`].
+    /// Handles a link that has broken, or whose peer has stopped, after [`Raft::link_down`].
     pub(crate) fn link_broke(&mut self, peer: &NodeId) {
         let common = &mut self.common;
         if common.leader.as_ref() != Some(peer) {
@@ -115,31 +134,20 @@ impl Raft {
         if is(Mutant::NeverReleased) {
             return;
         }
-        let promised_at = common.election.failover.promised_at;
-        let is_bound = promised_at.is_some_and(|at| common.now.since(at) < common.settings.election_timeout);
-        mutate!(is_bound, ReleasedDespitePromise => false);
-        if is_bound {
+        let promised_until =
+            common.election.failover.promised_at.map(|at| at + common.settings.election_timeout);
+        let bound_until = promised_until.filter(|until| common.now < *until);
+        mutate!(bound_until, ReleasedDespitePromise => None);
+        if bound_until.is_none() {
+            common.election.failover.is_released = true;
+        }
+        if bound_until.is_some() && is(Mutant::CrashedLeaderIsWaitedFor) {
             return;
         }
-        common.election.failover.is_released = true;
         if common.is_voter() && common.extra_election_timeouts() == 0 {
-            let own_rank = common.rank(&common.id);
-            let others = common.configuration().names().filter(|id| *id != peer && **id != common.id);
-            let mut voters_before = 0;
-            let mut voters = 1;
-            for id in others {
-                voters_before += u32::from(common.rank(id) < own_rank);
-                voters += 1;
-            }
-            let turn = common.settings.heartbeat / TURNS_PER_HEARTBEAT;
-            let refused_at = common.election.failover.refused_at;
-            mutate!(refused_at, LateVoterCompetes => None);
-            let begin = refused_at.map_or(common.now, |at| common.now.max(at + common.pause_for_other()));
-            self.failover_turns = Some(FailoverTurns {
-                next_at: begin + turn * voters_before,
-                period: turn * voters,
-                pre_vote: None,
-            });
+            self.failover_turns = Some(common.plan_turns(peer, bound_until.unwrap_or(common.now)));
+        } else {
+            self.hurry_election();
         }
     }
 
@@ -148,7 +156,15 @@ impl Raft {
         let common = &mut self.common;
         let turns = self.failover_turns.as_mut().filter(|turns| common.now >= turns.next_at)?;
         debug_assert!(matches!(self.role, Role::Follower), "each change of role ends the turns");
-        debug_assert!(common.election.failover.is_released, "only a released follower takes turns");
+        debug_assert!(
+            common.election.failover.is_released
+                || common
+                    .election
+                    .failover
+                    .promised_at
+                    .is_some_and(|at| common.now >= at + common.settings.election_timeout),
+            "no promise binds a follower that takes turns"
+        );
         turns.next_at = common.now + turns.period;
         if !common.is_hard_state_durable() || common.is_disk_stalled() {
             return None;

@@ -5,9 +5,9 @@ use super::{MAX_TERM_LEAP, Raft, Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{CloseReason, Entry, EntryId, Index, Term};
 
-/// An entry does not continue the committed part of the log.
+/// An entry is not in the log, and does not continue the committed part of the log either.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Gap;
+pub(crate) struct LogMismatch;
 
 impl Raft {
     /// Enters a term that a member has reached. A leader of an earlier term may lack what that member knows as committed.
@@ -40,13 +40,13 @@ impl Raft {
     }
 
     /// Stores a committed entry, in place of the entries that conflict with it.
-    pub(crate) fn store_committed(&mut self, index: Index, entry: Entry) -> Result<(), Gap> {
+    pub(crate) fn store_committed(&mut self, index: Index, entry: Entry) -> Result<(), LogMismatch> {
         if self.commit_if_held(EntryId { index, term: entry.term }) {
             return Ok(());
         }
         let commit = self.common.commit;
         if index != commit.next() || commit == Index(0) || Some(entry.term) < self.common.log.term(commit) {
-            return Err(Gap);
+            return Err(LogMismatch);
         }
         // An election was for another log.
         if !matches!(self.role, Role::Follower) || self.failover_turns.is_some() {

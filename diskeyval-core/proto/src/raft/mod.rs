@@ -16,6 +16,7 @@ mod check_quorum;
 mod commit_message;
 mod common;
 mod configurations;
+mod contact;
 mod discovery;
 mod eligibility;
 mod failover;
@@ -47,6 +48,7 @@ mod snapshot;
 mod snapshot_progress;
 mod state_hash;
 mod status;
+mod step_down;
 #[cfg(test)]
 mod tests;
 mod tracked_followers;
@@ -67,7 +69,7 @@ use common::{Claim, Common};
 use leader::Leader;
 
 pub(crate) use change::ReconfigureError;
-pub(crate) use feed::Gap;
+pub(crate) use feed::LogMismatch;
 pub(crate) use levels::LevelError;
 #[cfg(test)]
 pub(crate) use message::HashVerdict;
@@ -78,6 +80,8 @@ pub(crate) use progress::{Progress, Replication};
 pub(crate) use read_index::{READ_GATHERING, Requester};
 pub(crate) use reset_permission::is_reset_permission;
 pub(crate) use snapshot::{Base, ReceiverProgress, SnapshotMessage};
+pub use step_down::STEPS_DOWN;
+pub(crate) use step_down::StepDown;
 pub(crate) use transfer::TransferError;
 
 /// The consensus part of one node.
@@ -87,6 +91,8 @@ pub(crate) struct Raft {
     role: Role,
     /// Set while this node, as a follower, tries to replace a leader whose link has broken.
     failover_turns: Option<failover::FailoverTurns>,
+    /// When the next contact with the cluster is due: a heartbeat interval after the last one. Set by `contact.rs`.
+    contact_due_at: Instant,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -122,7 +128,12 @@ pub(crate) struct NotNow;
 
 impl Raft {
     pub(crate) fn new(settings: &Settings, incarnation: Incarnation, prng: Prng) -> Raft {
-        Raft { common: Common::new(settings, incarnation, prng), role: Role::Follower, failover_turns: None }
+        Raft {
+            common: Common::new(settings, incarnation, prng),
+            role: Role::Follower,
+            failover_turns: None,
+            contact_due_at: Instant::ZERO,
+        }
     }
 
     /// Starts the timers.
@@ -143,24 +154,12 @@ impl Raft {
 
     /// Advances the clock. Call this before any message that has arrived is handled: a leader that was
     /// suspended must not count old acknowledgements as new ones.
-    pub(crate) fn wake(&mut self, now: Instant) {
+    ///
+    /// Returns the reason if this node has stepped down as leader.
+    pub(crate) fn wake(&mut self, now: Instant) -> Option<StepDown> {
         self.advance_clock(now);
         self.common.wake_storage();
-        let Role::Leader(leader) = &mut self.role else { return };
-        let has_lost_quorum = leader.has_lost_its_quorum(&self.common);
-        if has_lost_quorum {
-            self.common.metrics.quorum_lost += 1;
-            self.common.patience.lost_quorum_at = Some(now);
-        }
-        let is_stuck = !has_lost_quorum && leader.is_stuck(&self.common);
-        if is_stuck {
-            self.common.election.steps_aside = true;
-        }
-        // A leader that cannot store anything steps down, so that another node can lead.
-        if has_lost_quorum || is_stuck || self.common.is_disk_stalled() {
-            self.common.record_lost_term();
-            self.transition(Transition::Follow(self.common.term, None));
-        }
+        self.step_down_if_needed()
     }
 
     /// Runs the timers that are due.
@@ -220,7 +219,7 @@ impl Raft {
             }
             Role::Leader(leader) => leader.deadline(&self.common),
         };
-        let stalls = if self.is_leader() { self.common.disk_stalls_at() } else { None };
+        let stalls = if self.is_leader() { self.common.leader_gives_up_on_disk_at() } else { None };
         role_deadline.or(stalls, Timer::Disk).or(self.common.storage_deadline(), Timer::Disk)
     }
 

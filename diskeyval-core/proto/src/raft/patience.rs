@@ -13,9 +13,11 @@
 //! 3. A snapshot transfer fills the uplink of any leader, whose heartbeats then arrive in bursts. So during a
 //!    snapshot transfer, the silence between a leader and a voter counts as a delay, once it has ended. A
 //!    node expects a transfer when the leader reports one, and when a learner links to it (`Raft::link_up`).
-//! 4. Patience postpones only what this node decides by itself, such as an election or a step-down. Read leases, and the time for which a node
-//!    refuses votes after contact with a leader, keep the configured election timeout. So no rule of safety
-//!    depends on patience, and followers without delays replace a slow leader as quickly as without it.
+//! 4. Patience only answers whether a *silent* node or disk is dead. If the link to the leader closes, the election begins without
+//!    that wait (`failover.rs`). And a node sends its clients to other nodes after a fixed time without a leader (`contact.rs`).
+//! 5. Read leases, and the time for which a node refuses votes after contact with a leader, keep the configured
+//!    election timeout. So no rule of safety depends on patience, and followers without delays replace a slow leader
+//!    as quickly as if there were no patience.
 //!
 //! Delays are measured only if the driver, the code that runs the engine, begins each turn when it is due.
 //! Tests that step an engine by hand do not.
@@ -48,7 +50,7 @@ const STREAK_ENDS_AFTER: Duration = Duration::from_secs(10);
 /// The adaptive election timeout, and the measurements that it is derived from.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Patience {
-    /// The patience: the election timeout in effect. [`Raft::set_patience`] changes it.
+    /// The patience: the election timeout in effect. [`Common::set_patience`] changes it.
     pub(super) timeout: Duration,
     /// The limit of `timeout`. `None` if the node measures no delays.
     max_timeout: Option<Duration>,
@@ -60,10 +62,7 @@ pub(super) struct Patience {
     /// Until when the leader may be sending a snapshot. Each report of a transfer extends it.
     snapshot_transfer_until: Instant,
     /// The last contact with a leader, unless this node has led since.
-    leader_silent_since: Option<Instant>,
-    /// The longest silence during a snapshot transfer that has ended in this turn. The next turn counts it as
-    /// a delay.
-    longest_silence: Duration,
+    last_leader_contact: Option<Instant>,
     /// The turns that came at least half an election timeout late, with the delay of the last one.
     late_turns: Streak<Duration>,
     /// The terms that ended by a timeout, with the last such term.
@@ -97,8 +96,7 @@ impl<T> Streak<T> {
 impl Patience {
     pub(super) fn new(settings: &Settings) -> Patience {
         let max_timeout = (settings.election_timeout * MAX_TIMEOUTS).min(settings.rpc_timeout);
-        // Only a driver that begins each turn when it is due may set `applies_later`.
-        let driver_keeps_deadlines = settings.applies_later;
+        let driver_keeps_deadlines = settings.driver_keeps_deadlines();
         let timeout = settings.election_timeout;
         mutate!(timeout, PatientWithoutDelays => if driver_keeps_deadlines { max_timeout } else { timeout });
         Patience {
@@ -107,8 +105,7 @@ impl Patience {
             halves_at: None,
             lost_quorum_at: None,
             snapshot_transfer_until: Instant::ZERO,
-            leader_silent_since: None,
-            longest_silence: Duration::ZERO,
+            last_leader_contact: None,
             late_turns: Streak::default(),
             lost_terms: Streak::default(),
         }
@@ -131,13 +128,13 @@ impl Common {
     fn election_wait(&mut self) -> Duration {
         let timeout = self.settings.election_timeout;
         let patience = self.patience.timeout;
-        // The wait lies between `patience` and `patience + spread`.
         let wait = if patience == timeout {
-            // A shortcut for the usual case: the formula below, with `spread == timeout`.
             self.prng.once_to_twice(timeout)
         } else {
-            let spread = timeout.max(patience / 2);
-            self.prng.once_to_twice(spread) + patience.saturating_sub(spread)
+            // Late turns blur the timers of patient nodes, so the jitter has to grow with the patience.
+            let max_jitter = timeout.max(patience / 2);
+            let jitter = self.prng.once_to_twice(max_jitter).saturating_sub(max_jitter);
+            patience + jitter
         };
         mutate!(wait, NoJitter => patience);
         debug_assert!(wait >= patience, "jitter never shortens the patience");
@@ -172,9 +169,9 @@ impl Common {
 
     /// Records a contact with a leader, and the silence that it ends.
     #[inline]
-    pub(super) fn end_leader_silence(&mut self) {
-        let silent_since = self.patience.leader_silent_since.replace(self.now);
-        self.record_silence(silent_since);
+    pub(super) fn measure_leader_silence(&mut self) {
+        let previous_contact = self.patience.last_leader_contact.replace(self.now);
+        self.record_silence(previous_contact);
     }
 
     /// Records a silence that ends now: of the leader, or of a voter that this node leads. It counts only
@@ -186,7 +183,44 @@ impl Common {
         {
             // One heartbeat interval of silence is normal.
             let silence = self.now.since(since + self.settings.heartbeat);
-            self.patience.longest_silence = self.patience.longest_silence.max(silence);
+            self.record_delay(silence);
+        }
+    }
+
+    /// Raises the patience for a delay: a late turn, a silence, or the time that records have waited for the
+    /// disk.
+    fn record_delay(&mut self, delay: Duration) {
+        let Some(max_timeout) = self.patience.max_timeout else { return };
+        if delay > max_timeout {
+            // An outage, not a delay.
+            return;
+        }
+        let needed = max_timeout.min(delay * DELAY_FACTOR);
+        mutate!(needed, PatienceWithoutLimit => delay * DELAY_FACTOR);
+        // A longer delay raises the patience. One that needs exactly the present patience restarts its half-life.
+        let sustains_patience = needed >= self.patience.timeout;
+        mutate!(sustains_patience, NoPatience => false);
+        if sustains_patience {
+            self.set_patience(needed);
+        }
+    }
+
+    /// Sets the patience, but not below the election timeout. A running election timer grows with the patience.
+    #[cold]
+    fn set_patience(&mut self, timeout: Duration) {
+        let timeout = timeout.max(self.settings.election_timeout);
+        debug_assert!(
+            self.patience.max_timeout.is_some_and(|max| timeout <= max.max(self.settings.election_timeout)),
+            "the patience stays within its limit"
+        );
+        let increase = timeout.saturating_sub(self.patience.timeout);
+        self.patience.timeout = timeout;
+        let is_raised = timeout > self.settings.election_timeout;
+        mutate!(is_raised, PatienceNeverHalves => false);
+        self.patience.halves_at = if is_raised { Some(self.now + HALF_LIFE) } else { None };
+        // The only voter waits for no leader.
+        if !self.is_alone() {
+            self.election.election_at = self.election.election_at + increase;
         }
     }
 
@@ -213,8 +247,7 @@ impl Raft {
         measures.then(|| *now + settings.two_heartbeats)
     }
 
-    /// Sets the time of a new turn, and adapts the patience: to the lateness of this turn, to the silences
-    /// that ended in the previous turn, and to the half-life.
+    /// Sets the time of a new turn, and adapts the patience: to the lateness of this turn, and to the half-life.
     #[inline]
     pub(super) fn advance_clock(&mut self, now: Instant) {
         // `common.now` is still the time of the previous turn, so this is the deadline that that turn has set.
@@ -228,12 +261,17 @@ impl Raft {
         {
             self.record_late_turn(now.since(due));
         }
-        if !self.common.patience.longest_silence.is_zero() {
-            let silence = core::mem::take(&mut self.common.patience.longest_silence);
-            self.record_delay(silence);
-        }
         if self.common.patience.halves_at.is_some_and(|at| at <= now) {
-            self.set_patience(self.common.patience.timeout / 2);
+            self.halve_patience();
+        }
+    }
+
+    #[cold]
+    fn halve_patience(&mut self) {
+        self.common.set_patience(self.common.patience.timeout / 2);
+        if let Role::Leader(leader) = &mut self.role {
+            // The cached end of the quorum was computed with the longer patience.
+            leader.known_quorum = None;
         }
     }
 
@@ -245,7 +283,14 @@ impl Raft {
         if is_noticeable && patience.max_timeout.is_some_and(|max_timeout| delay <= max_timeout) {
             patience.late_turns.record(delay, *now);
         }
-        self.record_delay(delay);
+        self.common.record_delay(delay);
+        // This node could not receive while it stood still, so the delay must not count as a lack of contact (`contact.rs`).
+        self.excuse_late_turn(delay);
+    }
+
+    /// Raises the patience for the time that records have waited for the disk.
+    pub(crate) fn record_disk_delay(&mut self, delay: Duration) {
+        self.common.record_delay(delay);
     }
 
     /// Records that a snapshot transfer advances, or is about to begin.
@@ -254,8 +299,9 @@ impl Raft {
         patience.snapshot_transfer_until = *now + settings.election_timeout * SNAPSHOT_TRANSFER_TIMEOUTS;
     }
 
-    /// Shortens the election timer to that of a node without delays. A follower calls this when it abandons a slow
-    /// leader: with a raised patience, it would campaign later than that leader, which would be elected again.
+    /// Shortens the election timer to that of a node without delays. A follower calls this when it has lost its leader
+    /// for certain, or abandons a slow one. With a raised patience, it would campaign later than that slow leader, which would be
+    /// elected again.
     pub(crate) fn hurry_election(&mut self) {
         let common = &mut self.common;
         let timeout = common.settings.election_timeout;
@@ -270,8 +316,8 @@ impl Raft {
     /// Ends the silence of the previous leader, and raises the patience if this node had stepped down too
     /// early (rule 2).
     pub(super) fn on_election_won(&mut self) {
-        let silent_since = self.common.patience.leader_silent_since.take();
-        self.common.record_silence(silent_since);
+        let previous_contact = self.common.patience.last_leader_contact.take();
+        self.common.record_silence(previous_contact);
         let Common { patience, now, .. } = &mut self.common;
         let time_out_of_office = patience.lost_quorum_at.take().map(|at| now.since(at));
         let was_false_alarm =
@@ -279,51 +325,7 @@ impl Raft {
         mutate!(was_false_alarm, FalseAlarmIsForgotten => false);
         if was_false_alarm {
             // Counting the patience itself as a delay triples it.
-            self.record_delay(self.patience());
-        }
-    }
-
-    /// Raises the patience for a delay: a late turn, a silence, or the time that records have waited for the
-    /// disk.
-    pub(crate) fn record_delay(&mut self, delay: Duration) {
-        let Some(max_timeout) = self.common.patience.max_timeout else { return };
-        if delay > max_timeout {
-            // An outage, not a delay.
-            return;
-        }
-        let needed = max_timeout.min(delay * DELAY_FACTOR);
-        // A delay that needs exactly the present patience restarts its half-life.
-        let sustains_patience = needed >= self.common.patience.timeout;
-        mutate!(sustains_patience, NoPatience => false);
-        if sustains_patience {
-            self.set_patience(needed);
-        }
-    }
-
-    /// Sets the patience, but not below the election timeout, and adjusts the timers that depend on it.
-    #[cold]
-    fn set_patience(&mut self, timeout: Duration) {
-        let common = &mut self.common;
-        let timeout = timeout.max(common.settings.election_timeout);
-        debug_assert!(
-            common
-                .patience
-                .max_timeout
-                .is_some_and(|max| timeout <= max.max(common.settings.election_timeout)),
-            "the patience stays within its limit"
-        );
-        let increase = timeout.saturating_sub(common.patience.timeout);
-        common.patience.timeout = timeout;
-        let is_raised = timeout > common.settings.election_timeout;
-        common.patience.halves_at = if is_raised { Some(common.now + HALF_LIFE) } else { None };
-        match &mut self.role {
-            // The cached end of the quorum was computed with the previous patience.
-            Role::Leader(leader) => leader.known_quorum = None,
-            // The only voter waits for no leader.
-            Role::Follower | Role::Candidate(_) if common.is_alone() => {}
-            Role::Follower | Role::Candidate(_) => {
-                common.election.election_at = common.election.election_at + increase;
-            }
+            self.common.record_delay(self.patience());
         }
     }
 

@@ -61,6 +61,7 @@ impl Common {
 
     /// Returns `true` if enough voters have room to commit a write. Nodes that have reported nothing count
     /// as having room.
+    #[inline(always)]
     fn majority_has_room(&self) -> bool {
         if self.peers.full.is_empty() && !self.is_full() {
             return true;

@@ -3,23 +3,26 @@
 //! multiply the memory.
 //!
 //! 1. While a transfer runs, the log after its state stays (`catch_up.rs`), and each new receiver gets that state, too.
-//! 2. Once that log is gone, running transfers may finish. But the next receiver gets a new state, and all others begin
-//!    again with it. So nobody waits for a stuck receiver.
+//! 2. Once that log is gone, or is larger than the state, running transfers may finish. But the next receiver gets a new
+//!    state, and all others begin again with it. So a slow receiver neither holds up nor taxes a quick one.
+//!
+//! Beginning again starves nobody. A transfer that is unfinished after a state's worth of writes is slower than the
+//! writes, and a new state costs it fewer bytes than that log.
 
 use super::freeze;
 use crate::kv::{Machine, OldStates, Snapshot};
 use crate::mutants::mutate;
 use crate::raft::Raft;
-use crate::types::{EntryId, Index};
+use crate::types::{EntryId, Index, Settings};
 
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct Frozen {
+    /// The bytes that can be in flight to a receiver. A log of this size is cheap, however small the state is.
+    window_bytes: usize,
     /// The state for new receivers. `None` without transfers, and once the log after it is gone.
     state: Option<Snapshot>,
     /// The last entry of the state that was frozen last. It stays when that state is dropped.
     last: EntryId,
-    /// An observer is receiving a snapshot. Set by `engine/observer/feeds.rs`.
-    pub(crate) has_observer_transfers: bool,
     /// Writes have filled the log, so that the entries after a frozen state were released. Cleared when no transfer is
     /// left.
     pub(super) has_lost_log: bool,
@@ -28,9 +31,22 @@ pub(crate) struct Frozen {
 }
 
 impl Frozen {
+    pub(super) fn new(settings: &Settings) -> Frozen {
+        Frozen {
+            window_bytes: settings.limits.append_window,
+            state: None,
+            last: EntryId::default(),
+            has_lost_log: false,
+            old_states: OldStates::default(),
+        }
+    }
+
     /// Returns the state for a new receiver; `None` before the first ordinary entry.
     pub(crate) fn share(&mut self, raft: &Raft, kv: &Machine) -> Option<Snapshot> {
         self.drop_if_log_is_gone(raft);
+        if self.is_log_too_costly(raft, kv) {
+            self.drop_state();
+        }
         let needs_new_state = self.state.is_none();
         mutate!(needs_new_state, EachCopyFreezes => true, NewcomerRestartsCopies => true);
         if needs_new_state {
@@ -38,6 +54,15 @@ impl Frozen {
             self.last = self.state.as_ref()?.last;
         }
         self.state.clone()
+    }
+
+    /// Returns `true` if the entries that a new state would save a receiver are larger than the state.
+    fn is_log_too_costly(&self, raft: &Raft, kv: &Machine) -> bool {
+        let Some(last) = self.needs_log_after() else { return false };
+        let saved_bytes = raft.log().bytes_between(last, kv.applied());
+        let is_too_costly = saved_bytes > kv.bytes().max(self.window_bytes);
+        mutate!(is_too_costly, NewcomerReplaysLog => false);
+        is_too_costly
     }
 
     /// Returns `true` if the transfer of the state that ends with `last` has to begin again.
@@ -53,10 +78,10 @@ impl Frozen {
         self.state.as_ref().map(|state| state.last.index)
     }
 
-    /// Drops the state once it is of no use to a new receiver, or no receiver is left.
+    /// Drops the state once it is of no use to a new receiver, or no receiver is left. `has_transfers` counts those to observers, too.
     #[inline]
     pub(super) fn drop_if_unusable(&mut self, raft: &Raft, has_transfers: bool) {
-        if has_transfers || self.has_observer_transfers {
+        if has_transfers {
             self.drop_if_log_is_gone(raft);
         } else if self.state.is_some() || self.has_lost_log {
             self.drop_state();
@@ -68,7 +93,8 @@ impl Frozen {
     pub(super) fn reset(&mut self, replaced: Machine) {
         self.drop_state();
         self.old_states.push(replaced);
-        *self = Frozen { old_states: core::mem::take(&mut self.old_states), ..Frozen::default() };
+        self.last = EntryId::default();
+        self.has_lost_log = false;
     }
 
     fn drop_if_log_is_gone(&mut self, raft: &Raft) {

@@ -196,6 +196,11 @@ impl ClientLinks {
         self.links.values().filter(|link| link.feed.is_none()).map(|link| link.waiting + link.unsent).sum()
     }
 
+    /// Returns the bytes of entries that wait for observers.
+    pub(crate) fn queued_for_observers(&self) -> usize {
+        self.links.values().filter(|link| link.feed.is_some()).map(|link| link.waiting).sum()
+    }
+
     /// Returns `true` if another answer may wait for a client: it has little to read, or all clients have less than `limit`.
     pub(crate) fn has_room(&self, conn: ConnId, limit: usize) -> bool {
         self.links.get(&conn).is_none_or(|link| link.waiting < MOST_UNSENT || link.feed.is_some())

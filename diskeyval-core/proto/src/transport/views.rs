@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use super::{PeerState, Transport, link};
 use crate::raft::ReconfigureError;
-use crate::types::{Address, NodeId};
+use crate::types::{Address, DialError, NodeId};
 
 /// The state of a peer.
 #[derive(Clone, Copy, Debug)]
@@ -86,6 +86,13 @@ impl Transport {
         let ReconfigureError::Unlinked(node) = why else { return String::new() };
         let trouble = self.peers.get(node).and_then(|peer| peer.trouble.clone());
         trouble.unwrap_or_else(|| "not reached yet".into())
+    }
+
+    /// Returns `true` if a member has no link, and its machine has refused the last dial. Its process is gone then, not paused.
+    pub(crate) fn is_gone(&self, peer: &NodeId) -> bool {
+        let trouble =
+            self.peers.get(peer).filter(|peer| peer.link.is_none()).and_then(|peer| peer.trouble.as_ref());
+        trouble.is_some_and(|trouble| *trouble == alloc::format!("{}", DialError::Refused))
     }
 
     pub(super) fn partner_of(&self, peer: &NodeId) -> Option<&link::Partner> {

@@ -584,10 +584,15 @@ impl Settings {
         &self.limits
     }
 
+    /// Returns `true` if the driver begins each turn when it is due.
+    pub(crate) fn driver_keeps_deadlines(&self) -> bool {
+        self.applies_later
+    }
+
     /// Returns the bytes of one kind of work that a turn may do although it could wait. Without a driver that keeps every deadline,
     /// no work can wait.
     pub(crate) fn allowance(&self) -> usize {
-        if self.applies_later { (self.limits.append_window / 8).max(1) } else { usize::MAX }
+        if self.driver_keeps_deadlines() { (self.limits.append_window / 8).max(1) } else { usize::MAX }
     }
 }
 

@@ -78,18 +78,18 @@ impl Pressure {
         }
     }
 
-    /// Checks what a new replica was sent. In each term, that may be a `state`, and a log of the same size or of `compact_every` bytes.
+    /// Checks what a new replica was sent. In each term, that may be a `state`, and a log of the same size or of one `window`.
     /// A write since its arrival may cost twice: as an entry, and by a copy that begins again.
     pub(crate) fn check_received(
         &self,
         node: usize,
         state: usize,
-        compact_every: usize,
+        window: usize,
         new_terms: usize,
     ) -> Checked {
         let Node { written_before, received, .. } = self.nodes[node];
         let written = self.written - written_before;
-        if received <= (state + state.max(compact_every)) * (1 + new_terms) + 2 * written {
+        if received <= (state + state.max(window)) * (1 + new_terms) + 2 * written {
             return Ok(());
         }
         let what = format!(

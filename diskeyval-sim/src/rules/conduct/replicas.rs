@@ -1,4 +1,4 @@
-//! A2, A4 and A5: what holds at any time among replicas with discovery.
+//! A1, A2, A4 and A5: what holds at any time among replicas with discovery.
 
 use core::time::Duration;
 
@@ -47,6 +47,16 @@ impl Replicas {
             ));
         }
         Ok(())
+    }
+
+    /// Checks the members in a log before the cluster has committed anything.
+    pub(crate) fn check_founders(&self, members: &Members) -> Checked {
+        match members.seats.len() {
+            count if count < self.voters => {
+                Err(Violation::new("A1", format!("a cluster is founded with {count} voters")))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Checks a change of the voters that a leader has begun. `has_excuse` says whether a voter leaves, or may be overdue.

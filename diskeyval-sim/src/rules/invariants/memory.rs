@@ -8,6 +8,7 @@ use core::hash::{Hash, Hasher};
 
 use diskeyval_core::inspect::Vitals;
 use diskeyval_core::{Engine, Event, Limits, Request, RoleName};
+use diskeyval_proto::internal::EngineExt;
 
 use super::findings::Findings;
 use super::store::Sizes;
@@ -72,7 +73,7 @@ impl Memory {
     }
 
     /// Returns what a node may hold, term by term.
-    fn formula(&self, turn: &Turn<'_>, sizes: Sizes, limits: &Limits) -> [(&'static str, usize); 9] {
+    fn formula(&self, turn: &Turn<'_>, sizes: Sizes, limits: &Limits) -> [(&'static str, usize); 10] {
         let burden = turn.engine.burden();
         // A leader may send a snapshot to each follower, and any other node receives one.
         let transfers = if turn.vitals.role == RoleName::Leader { turn.engine.beliefs().count() } else { 1 };
@@ -83,6 +84,8 @@ impl Memory {
             ("snapshots in transfer", sizes.peak + transfers * sizes.peak.min(limits.append_window)),
             // Entries that are not applied yet are also on their way to the disk, and so may be some that were replaced or released.
             ("the log", burden.log + burden.uncommitted + limits.max_uncommitted),
+            // Observers share these entries with each other, and one that lags by more than the limit is disconnected.
+            ("observers", turn.engine.queued_for_observers().min(limits.log_bytes.max(limits.buffer_bytes))),
             ("the history", limits.history_bytes + sizes.largest_entry),
             ("pinned views", (self.scans * sizes.peak).min(limits.buffer_bytes.max(sizes.peak))),
             ("unread pages", (self.scans * sizes.peak).min(limits.buffer_bytes + sizes.peak)),

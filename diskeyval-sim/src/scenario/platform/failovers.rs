@@ -8,7 +8,7 @@ use diskeyval_core::{Answer, Command, Op, Part, Read, Request};
 use super::{Checked, MS, Platform, SECOND};
 use crate::rules::conduct::longest_wait;
 use crate::scenario::run::MOST_TERMS;
-use crate::schedule::steps::VOTERS;
+use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
 use crate::trace::observe::Violation;
 use crate::workload::program::BUDGET;
 
@@ -35,6 +35,9 @@ enum Loss {
 }
 
 pub(super) fn failover(platform: &mut Platform<'_, '_>) -> Checked {
+    if platform.discovery.replicas > MAX_MEMBERS {
+        return platform.cut_off_member_of_observer();
+    }
     let all = platform.found(VOTERS)?;
     let pause = platform.choices.span((MS * 400, SECOND * 2));
     match platform.choices.below(5) {
@@ -114,6 +117,29 @@ impl Platform<'_, '_> {
         self.run_for(SECOND * 4)
     }
 
+    /// C7 for an observer: its member stands still, and later loses its route to the other members.
+    fn cut_off_member_of_observer(&mut self) -> Checked {
+        self.found(MAX_MEMBERS)?;
+        let observer = self.found(1)?[0];
+        let Some(member) = self.learner_of(observer) else { return Ok(()) };
+        // The observer leaves a member that is silent for longer.
+        self.freeze(member, MS * 700);
+        self.run_for(SECOND * 2)?;
+        let (member, observer) = (self.world.node_of(member), self.world.node_of(observer));
+        self.world
+            .block_for(|from, to| [from, to].contains(&member) && ![from, to].contains(&observer), AWAY);
+        let write = self.world.write_value(observer, 0, 0);
+        self.run_for(AWAY)?;
+        if !matches!(self.world.own_answer(write), Some(Answer::Written(Ok(_)))) {
+            return Err(Violation::new(
+                "C7",
+                "the majority keeps its leader, and a write of an observer fails",
+            )
+            .into());
+        }
+        self.mend(0)
+    }
+
     /// V1: a write is acknowledged after one wait, and one more for each split vote. Only the wait for a silent leader is patient.
     fn expect_write(&mut self, writer: usize, is_calm: bool, is_silent: bool, term: u64) -> Checked {
         let setting = &self.world.setting;
@@ -143,20 +169,25 @@ impl Platform<'_, '_> {
         Ok(())
     }
 
-    /// T2: while one leader serves, a key outlives its time to live by at most 2 s and two stalls.
+    /// T2: while one leader serves, a key outlives its time to live by at most 2 s and two stalls. C7: the stalls send no client
+    /// away.
     fn expire_between_stalls(&mut self, all: &[usize]) -> Checked {
         let stall = self.choices.span((MS * 200, MS * 900));
         let stand_still = |platform: &mut Self| {
             all.iter().for_each(|replica| platform.freeze(*replica, stall));
             platform.run_for(stall + SLICE)
         };
+        self.world.gather_crowd(self.world.node_of(all[0]));
+        self.run_for(SECOND)?;
+        self.world.let_crowd_call(TTL / 2);
+        let connections = self.world.connections_of_crowd();
         stand_still(self)?;
         let (node, term) = (self.world.node_of(all[0]), self.highest_term());
         let set = self.world.ask(node, Request::Batch(Op::set(KEY, "1").expires(TTL).into()), BUDGET);
         self.run_for(SLICE)?;
         let is_set = matches!(self.world.own_answer(set), Some(Answer::Batched(Ok(_))));
         let (began, limit) = (self.world.now, TTL + SECOND * 2 + stall * 2);
-        while is_set && self.highest_term() == term && self.has_key(node) {
+        while is_set && self.highest_term() == term && self.has_key(node)? {
             if self.world.now.since(began) > limit {
                 let what = format!(
                     "a key of {TTL:?} lives for more than {limit:?} under one leader, with stalls of {stall:?}"
@@ -165,11 +196,19 @@ impl Platform<'_, '_> {
             }
             stand_still(self)?;
         }
+        if self.highest_term() == term && self.world.connections_of_crowd() > connections {
+            return Err(Violation::new(
+                "C7",
+                format!("stalls of {stall:?} send clients away, although one leader serves"),
+            )
+            .into());
+        }
         Ok(())
     }
 
-    fn has_key(&mut self, node: usize) -> bool {
+    fn has_key(&mut self, node: usize) -> Checked<bool> {
         let read = self.world.ask(node, Request::Get { key: KEY.into(), read: Read::Local }, BUDGET);
-        !matches!(self.world.own_answer(read), Some(Answer::Read(Ok(None))))
+        self.run_for(MS)?;
+        Ok(!matches!(self.world.own_answer(read), Some(Answer::Read(Ok(None)))))
     }
 }

@@ -5,18 +5,21 @@ use core::time::Duration;
 
 use diskeyval_core::Part;
 
-use super::{Checked, MS, Platform, SECOND};
+use super::{Checked, MS, Platform, SECOND, Stop};
 use crate::schedule::steps::{Grace, VOTERS};
 
 /// The time that a successor needs to find its cluster, or to link again.
 const JOINING: Duration = Duration::from_secs(5);
 
-/// Temporary voters end. Each plan leaves a replica with the data, and the time that this needs.
+/// Temporary voters end. Unless all replicas do, the plan leaves one with the data, and the time that this needs.
 pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
     let grace = platform.world.variants.grace();
     let voters = platform.found(VOTERS)?;
     let mut ending = platform.shuffled(voters);
     let is_cut_short = grace.real < grace.stated;
+    if !is_cut_short && platform.choices.chance(1, 8) {
+        return platform.scale_to_zero(grace);
+    }
     let kind = platform.choices.below(4);
     if is_cut_short || kind == 0 {
         // A voter has to stay.
@@ -26,9 +29,10 @@ pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
     }
     platform.world.fleet.grace = grace.real;
     match kind {
-        // The machine shuts down, and its replicas return only afterwards.
+        // A machine shuts down, and its replicas return only afterwards.
+        0 if is_cut_short => platform.end_beside_a_dead_learner(&ending, false)?,
         _ if is_cut_short => platform.stop_within(&ending, SECOND)?,
-        0 => platform.end_beside_a_dead_learner(&ending)?,
+        0 => platform.end_beside_a_dead_learner(&ending, true)?,
         1 => platform.end_before_successors_start(&ending, grace)?,
         _ => platform.end_beside_paused_successors(&ending, grace)?,
     }
@@ -74,10 +78,31 @@ impl Platform<'_, '_> {
         Ok(self.in_role(Part::Learner))
     }
 
-    fn end_beside_a_dead_learner(&mut self, ending: &[usize]) -> Checked {
-        let learners = self.add_learners(1)?;
-        learners.iter().for_each(|learner| self.world.power_off(*learner));
-        self.delete_all(&learners);
+    /// All replicas end, and no kill hurries them. A learner may be dead already. The data is lost, but each has to stop in time (V2).
+    fn scale_to_zero(&mut self, grace: Grace) -> Checked {
+        let count = self.count(1, 2);
+        let learners = self.add_learners(count)?;
+        if let (Some(dead), true) = (learners.first(), self.choices.chance(1, 2)) {
+            self.world.power_off(*dead);
+        }
+        let (all, longest) = (self.shuffled(self.world.running(0)), grace.deadline() + grace.handover * 2);
+        self.world.fleet.grace = Some(longest);
+        self.stop_within(&all, SECOND)?;
+        self.world
+            .run(self.world.now + longest, |world| all.iter().all(|one| !world.is_up(world.node_of(*one))))?;
+        Err(Stop::Disaster)
+    }
+
+    /// The machine of the learner is gone if it `is_silent`, and otherwise refuses connections.
+    fn end_beside_a_dead_learner(&mut self, ending: &[usize], is_silent: bool) -> Checked {
+        for learner in self.add_learners(1)? {
+            if is_silent {
+                self.world.power_off(learner);
+                self.world.delete_replica(learner);
+            } else {
+                self.world.kill_replica(learner);
+            }
+        }
         self.pause(SECOND * 5)?;
         self.stop_within(ending, SECOND)
     }

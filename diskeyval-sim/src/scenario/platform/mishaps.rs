@@ -117,7 +117,7 @@ impl Platform<'_, '_> {
     }
 
     /// Returns the learner that an observer is connected to.
-    fn learner_of(&self, observer: usize) -> Option<usize> {
+    pub(super) fn learner_of(&self, observer: usize) -> Option<usize> {
         let members = self.engine(observer).filter(|engine| engine.served_copy().is_some())?.status().members;
         let is_linked =
             |learner: &usize| members.iter().any(|one| one.linked && one.node_id == self.id_of(*learner));

@@ -6,7 +6,7 @@ use core::time::Duration;
 use diskeyval_core::{Part, Request};
 
 use super::{Checked, MS, Platform, SECOND};
-use crate::cluster::KEYS_OF_A_BATCH;
+use crate::cluster::{KEYS_OF_A_BATCH, limits_of};
 use crate::env::network::Uplink;
 use crate::schedule::pressure::{Rush, Shortages};
 use crate::schedule::steps::{HANDOVER, VOTERS};
@@ -128,10 +128,10 @@ impl Platform<'_, '_> {
     /// V22 for replicas that have started since there was a state of `state` bytes in `term`.
     pub(super) fn check_received(&self, replicas: &[usize], state: usize, term: u64) -> Checked {
         let state = state.max(self.state_bytes());
-        let compact_every = usize::try_from(self.world.setting.compact_every).expect("small");
+        let window = limits_of(&self.world.setting, &self.world.variants).append_window;
         let new_terms = usize::try_from(self.highest_term().saturating_sub(term)).expect("few");
         for node in replicas.iter().map(|replica| self.world.node_of(*replica)) {
-            self.world.conduct.pressure.check_received(node, state, compact_every, new_terms)?;
+            self.world.conduct.pressure.check_received(node, state, window, new_terms)?;
         }
         Ok(())
     }

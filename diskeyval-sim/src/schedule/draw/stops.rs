@@ -43,6 +43,7 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         OrderlyRestart => *choices.pick(&[3, 3, 4]),
         // The later replicas are observers.
         SlowCopy if choices.chance(1, 6) => 10,
+        Failover if choices.chance(1, 16) => 11,
         _ => 3,
     };
     let mut settings = vec![ExtraSetting::Discovery { scenario, replicas, haste: 1, after: 0 }];

@@ -133,7 +133,7 @@ kinds! {
         /// In the scenario `pressure`, so many `voters` hand over to successors, and are killed after `grace` seconds.
         Drain = "drain" { voters: u32 [0..=3], grace: u32 [10..=3_600] },
         /// With discovery, replicas have a `handover` and a `stated` grace of so many seconds. In the scenarios `handover` and
-        /// `orderly-restart`, the platform kills them after the `real` grace. 0 is the default of both.
+        /// `orderly-restart`, the platform kills them after the `real` grace. For both, 0 stands for the default.
         Grace = "grace" { handover: u32 [10..=600], stated: u32 [0..=3_600], real: u32 [0..=3_600] },
         /// In the scenarios `pressure`, `failover` and `orderly-restart`, so many remote `clients` use one node.
         Crowd = "crowd" { clients: u32 [1..=500] },

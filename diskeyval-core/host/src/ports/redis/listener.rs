@@ -209,6 +209,9 @@ impl Listener {
         }
         let now = self.clock.now();
         self.server.set_time(now, since_1970());
+        if wait.events.iter().any(|event| event.token() == LISTENER) {
+            self.stop_listening_if_node_ends(&node);
+        }
         self.note_events(wait, now);
         if self.server.was_paused() {
             self.drop_departed(wait, buffer, now);
@@ -216,7 +219,7 @@ impl Listener {
         wait.clients = self.readable.len();
         self.read(buffer);
         self.poll_answers();
-        wait.requests = self.send_requests(node);
+        wait.requests = self.send_requests(&node);
         self.server.end_measurements(&mut lock(&self.load).0, true);
         self.writable.extend(self.server.take_answered());
         self.writable.sort_unstable();
@@ -224,11 +227,20 @@ impl Listener {
         // Writing may unblock further requests of a client. They run in the next turn, after other clients were read.
         for id in std::mem::take(&mut self.writable) {
             if self.write(id) && self.server.has_ended(id) {
+                self.stop_listening_if_node_ends(&node);
                 self.close(id, buffer);
             }
         }
         lock(&self.load).1 = self.clients.len();
         wait.timeout = self.timeout();
+    }
+
+    /// Closes the listeners once the node refuses all calls. Libraries try again after a refused connection, but not after a refused
+    /// call. So this comes before a client is accepted, and before one is disconnected.
+    fn stop_listening_if_node_ends<N: ServeRedis>(&mut self, node: impl Fn() -> Option<N>) {
+        if node().as_ref().and_then(N::redis_handle).is_some_and(|handle| handle.link().inbox.is_stopping()) {
+            self.listeners.clear();
+        }
     }
 
     /// Notes the events of the last poll, and accepts new clients.

@@ -3,6 +3,8 @@
 //! In a *handover*, a member that stops or leaves sends a *notice* to the other members, and waits while the leader passes its
 //! vote to another replica, its *successor*.
 
+use alloc::format;
+use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -12,12 +14,13 @@ use crate::engine::observer::Observer;
 use crate::engine::own::{Ending, Phase};
 use crate::engine::parts::{Belonging, Facts, InLog, Parts};
 use crate::fleet::handover::{
-    CatchUps, Departure, Handover, Notice, ProgressSample, Situation, Step, Voters,
+    CatchUps, Departure, Handover, Notice, ProgressSample, Rest, Situation, Step, Successor, TemporaryVoter,
+    Voters,
 };
 use crate::io::Answer;
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::Service;
-use crate::types::{Asker, NodeId, Seat, default_handover};
+use crate::types::{Asker, Membership, NodeId, Seat, default_handover};
 
 /// How long a node waits for its removal while no successor makes progress, unless its discovery sets another time.
 pub const HANDOVER_LIMIT: Duration = default_handover();
@@ -82,6 +85,11 @@ impl Autopilot {
             && !self.departures.contains_key(&seat.id)
     }
 
+    /// Returns `true` unless a member is known to be temporary.
+    fn is_lasting(&self, node: Facts<'_>, seat: &Seat) -> bool {
+        self.profile_of(node, &seat.id).is_none_or(|profile| !profile.is_temporary)
+    }
+
     /// Returns `true` if a learner has a link or has just been admitted, and could take a vote.
     fn has_successor_among_learners(&self, node: Facts<'_>) -> bool {
         let may_vote = |seat: &Seat| {
@@ -112,15 +120,13 @@ impl Autopilot {
                 .is_some_and(|leader| node.transport.is_linked(leader) && !understands(leader));
             return lacks_majority || has_old_leader;
         };
-        let is_persistent =
-            |seat: &Seat| self.profile_of(node, &seat.id).is_none_or(|profile| !profile.is_temporary);
         let voters = Voters {
             wanted: discovery.voters,
             present: members.seats.len(),
             lasting_and_staying: members
                 .seats
                 .iter()
-                .filter(|seat| seat.bound.is_some() && self.stays(node, seat) && is_persistent(seat))
+                .filter(|seat| seat.bound.is_some() && self.stays(node, seat) && self.is_lasting(node, seat))
                 .count(),
             may_have_successor: self.has_successor_among_learners(node)
                 || !self.newcomers(node, members).is_empty(),
@@ -152,29 +158,83 @@ impl Autopilot {
                 && (!is_removed || observer.uplink().is_some()),
             is_free: is_removed || is_waiting || self.is_alone(node) || node.transport.original().is_some(),
             can_be_spared: self.can_spare(node, &node.own.id, ending.handover.departure, is_temporary(node)),
-            is_awaited: self.is_awaited(node),
+            temporary: self.as_temporary_voter(node),
         }
     }
 
-    /// Returns `true` if this node is a temporary voter, and a successor could still get its data and its vote. That needs no leader now.
-    fn is_awaited(&self, node: Facts<'_>) -> bool {
-        let Some(members) = node.members() else { return false };
+    /// Returns who could keep the data of this node, if it is a temporary voter. That needs no leader now.
+    fn as_temporary_voter(&self, node: Facts<'_>) -> Option<TemporaryVoter> {
+        let members = node.members()?;
         let configuration = node.raft.configuration();
-        let is_being_replaced = node.raft.may_still_be_needed();
-        let is_voter =
-            is_being_replaced || configuration.is_admitted_voter(&node.own.id, node.own.incarnation);
+        let is_voter = node.raft.may_still_be_needed()
+            || configuration.is_admitted_voter(&node.own.id, node.own.incarnation);
         if !is_temporary(node) || !is_voter {
-            return false;
+            return None;
         }
+        let successors = self.successors(node, members);
+        let has_linked_majority =
+            configuration.is_majority(|id| *id == node.own.id || node.transport.is_linked(id));
+        let successor = if has_linked_majority && successors.iter().any(|seat| self.stays(node, seat)) {
+            Successor::Linked
+        } else if successors.iter().any(|seat| seat.bound.is_some()) {
+            Successor::Silent
+        } else {
+            Successor::None
+        };
+        mutate!(successor, LastHolderWaitsForNobody => Successor::Linked);
+        Some(TemporaryVoter { successor, rest: self.rest(node, members) })
+    }
+
+    /// Returns the learners and new voters that run, have room and do not end, as far as this node knows.
+    fn successors<'m>(&self, node: Facts<'_>, members: &'m Membership) -> Vec<&'m Seat> {
         // A new voter is a successor until both entries of its change are committed.
+        let is_being_replaced = node.raft.may_still_be_needed();
         let is_incoming =
             |seat: &Seat| members.is_joint() && members.outgoing.iter().all(|old| old.id != seat.id);
-        let new_voters = members.seats.iter().filter(|seat| is_being_replaced || is_incoming(seat));
-        let can_take_data = |seat: &Seat| self.stays(node, seat) && !node.raft.is_disk_full(&seat.id);
-        let has_successor = members.learners.iter().chain(new_voters).any(can_take_data);
-        mutate!(has_successor, NewVoterIsNoSuccessor => members.learners.iter().any(can_take_data));
-        mutate!(has_successor, LastHolderWaitsForNobody => true);
-        has_successor && configuration.is_majority(|id| *id == node.own.id || node.transport.is_linked(id))
+        let new_voters = members.seats.iter().filter(|seat| {
+            let is_new = is_being_replaced || is_incoming(seat);
+            mutate!(is_new, NewVoterIsNoSuccessor => false);
+            is_new
+        });
+        let can_take_data = |seat: &&Seat| {
+            let is_gone = node.transport.is_gone(&seat.id);
+            mutate!(is_gone, CrashedSuccessorCounts => false);
+            seat.id != node.own.id
+                && !is_gone
+                && !self.departures.contains_key(&seat.id)
+                && !node.raft.is_disk_full(&seat.id)
+        };
+        members.learners.iter().chain(new_voters).filter(can_take_data).collect()
+    }
+
+    /// Returns how many of the other voters are linked, and stay or last.
+    fn rest(&self, node: Facts<'_>, members: &Membership) -> Rest {
+        let remains = |seat: &&Seat| {
+            let is_linked = seat.id != node.own.id && node.transport.is_linked(&seat.id);
+            is_linked && (self.stays(node, seat) || self.is_lasting(node, seat))
+        };
+        match members.seats.iter().filter(remains).count() {
+            0 => Rest::None,
+            rest if rest > members.seats.len() / 2 => Rest::Majority,
+            _ => Rest::Minority,
+        }
+    }
+
+    /// Describes why this node has not stopped after `handoverMs`, if that is for a successor.
+    pub(super) fn obstacle_of_handover(&self, node: Facts<'_>) -> Option<String> {
+        if !node.phase.handover()?.handover.is_held_by_successor(node.now) {
+            return None;
+        }
+        let describe = |seat: &&Seat| {
+            let state =
+                if node.transport.is_linked(&seat.id) { "has no vote yet" } else { "does not answer" };
+            format!("{} {state}", seat.id)
+        };
+        let successors: Vec<String> = self.successors(node, node.members()?).iter().map(describe).collect();
+        Some(format!(
+            "this voter is ending, but its copy of the data goes with it, so it waits for a successor: {}",
+            successors.join(", ")
+        ))
     }
 
     /// Takes the steps that are due. Returns `true` once the handover is over.
@@ -191,7 +251,6 @@ impl Autopilot {
                         self.send_handover_notice(node, peer);
                     }
                 }
-                Step::Stay(why) => node.report_decision(why.into()),
                 Step::Stop(why) => {
                     node.report_decision(why.into());
                     return true;

@@ -29,6 +29,7 @@ impl Autopilot {
             }
             _ => obstacles.extend(self.obstacles_of_a_member(node.facts(), replicas)),
         }
+        obstacles.extend(self.obstacle_of_handover(node.facts()));
         for why in obstacles.iter().filter(|why| !self.obstacles.contains(why)) {
             node.effects.push_back(Effect::Event(Event::Obstacle { why: why.clone() }));
         }

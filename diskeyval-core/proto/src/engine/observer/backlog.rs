@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use crate::kv::{Decoder, Snapshot};
 use crate::mutants::mutate;
-use crate::raft::{Gap, Raft};
+use crate::raft::{LogMismatch, Raft};
 use crate::transport::ClientMessage;
 use crate::types::{CloseReason, Entry, Index};
 
@@ -23,10 +23,6 @@ pub(super) struct Backlog {
     /// The snapshot that is arriving.
     snapshot: Option<Box<Decoder>>,
 }
-
-/// An entry from the member is not in the log, and does not continue the committed part of the log either.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct LogMismatch;
 
 fn message_size(message: &ClientMessage) -> usize {
     size_of::<ClientMessage>() + message.bytes()
@@ -112,7 +108,7 @@ impl Backlog {
         while let Some(entry) = self.entries.pop_front_if(|entry| raft.has_room_for(entry)) {
             self.bytes -= entry.size();
             let index = Index(self.received.0 - self.entries.len() as u64);
-            raft.store_committed(index, entry).map_err(|Gap| LogMismatch)?;
+            raft.store_committed(index, entry)?;
         }
         Ok(())
     }

@@ -112,6 +112,17 @@ impl Feeds {
         Some((bytes, done))
     }
 
+    /// Returns `true` if any observer is receiving a snapshot.
+    #[inline]
+    pub(in crate::engine) fn has_transfers(&self) -> bool {
+        !self.snapshots.is_empty()
+    }
+
+    /// Returns `true` if the observer on a connection is receiving a snapshot.
+    pub(in crate::engine) fn has_transfer_to(&self, conn: ConnId) -> bool {
+        self.snapshots.contains_key(&conn)
+    }
+
     /// Drops the snapshot transfer on a connection, if there is one.
     pub(in crate::engine) fn forget(&mut self, conn: ConnId) {
         self.snapshots.remove(&conn);
@@ -136,6 +147,5 @@ impl Feeds {
         self.allowance.renew();
         transport.send_states(self.last_served, |conn| self.next_chunk(conn));
         self.snapshots.retain(|conn, _| transport.clients.is_observer(*conn));
-        frozen.has_observer_transfers = !self.snapshots.is_empty();
     }
 }

@@ -10,6 +10,13 @@
 //!
 //! In the message `LedBy`, the member names its leader and term. It sends that after all entries that it has applied. So at the first
 //! `LedBy` that names a leader, the observer has *caught up*.
+//!
+//! The submodules:
+//!
+//! - `arrivals.rs`: the first stage, which also sets up a new connection when the member's `Welcome` arrives.
+//! - `feed_start.rs`: after which entry the observer asks the feed to begin.
+//! - `mode.rs`: whether the observer wants the feed at all.
+//! - `questions.rs`: the observer's requests for the member's status, and the member's answers.
 
 mod arrivals;
 mod feed_start;
@@ -18,9 +25,10 @@ mod questions;
 
 use core::time::Duration;
 
-use super::backlog::{Backlog, LogMismatch};
+use super::backlog::Backlog;
 use crate::client::{Expectation, Uplink};
 use crate::io::Input;
+use crate::raft::LogMismatch;
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
 use crate::store::gate::Receipt;
@@ -56,8 +64,8 @@ pub(super) struct Subscription {
     status: Option<ClientReply>,
     /// When the status is next requested.
     next_status_at: Instant,
-    /// What this node last told the member about itself, such as its zone. `None`: the release of the member accepts no
-    /// description.
+    /// What this node last told the member about itself, such as its zone. A `Welcome` sets this to the empty
+    /// description, or to `None` if the member's release is too old to accept one.
     sent_description: Option<Description>,
 }
 
@@ -135,34 +143,56 @@ impl Subscription {
         if node.is_installing {
             return Ok(());
         }
-        self.backlog.store(node.raft).map_err(|LogMismatch| self.restart_feed_at_commit())
+        match self.backlog.store(node.raft) {
+            Ok(()) => Ok(()),
+            Err(LogMismatch) => {
+                // The feed does not continue the log. The connection closes, and the next one asks for an earlier start.
+                let why = self.restart_feed_at_commit();
+                Err(why)
+            }
+        }
     }
 
     /// Stores the entries and handles the messages that have waited. Returns the status of the member if that has arrived.
     pub(super) fn advance(&mut self, node: &mut NodeParts<'_>) -> Option<Status> {
-        let mut result = self.store(node);
+        let stored = self.store(node);
+        self.renew_last_caught_up(node.now);
+
         let mut status = None;
-        if self.caught_up.is_some()
-            && let Some(leader) = &mut self.leader
-        {
-            leader.last_caught_up_at = node.now;
-        }
+        // Without a connection, an error has nothing left to close.
         if let Some(conn) = self.uplink.conn() {
-            while result.is_ok()
-                && let Some(message) = self.backlog.next_message(node.applied)
-            {
-                match self.handle_queued_message(conn, message, node) {
-                    Ok(None) => {}
-                    Ok(Some(received)) => status = Some(received),
-                    Err(why) => result = Err(why),
-                }
-            }
-            if let Err(why) = result {
+            let handled = stored.and_then(|()| self.handle_queued_messages(conn, node, &mut status));
+            if let Err(why) = handled {
                 self.uplink.disconnect(conn, why, node.requests);
             }
         }
         self.forget_feed_if_disconnected();
         status
+    }
+
+    /// Records that the observer is still caught up, if it is. [`leader`](Self::leader) counts its grace from then.
+    fn renew_last_caught_up(&mut self, now: Instant) {
+        if self.caught_up.is_some()
+            && let Some(leader) = &mut self.leader
+        {
+            leader.last_caught_up_at = now;
+        }
+    }
+
+    /// Handles each message of the backlog whose preceding entries are applied, up to the first one that breaks the protocol.
+    /// Leaves the last status that has arrived in `status`, also after such an error.
+    fn handle_queued_messages(
+        &mut self,
+        conn: ConnId,
+        node: &mut NodeParts<'_>,
+        status: &mut Option<Status>,
+    ) -> Result<(), CloseReason> {
+        while let Some(message) = self.backlog.next_message(node.applied) {
+            if let Some(received) = self.handle_queued_message(conn, message, node)? {
+                *status = Some(received);
+            }
+        }
+        Ok(())
     }
 
     fn forget_feed_if_disconnected(&mut self) {

@@ -4,7 +4,8 @@
 //!
 //! 1. It counts on from the time in the state by its own clock, and from one point for all of its term. So each node counts
 //!    for how long it has known the present time.
-//! 2. One turn counts for an election timeout at most. Nothing expires because a machine slept, or because its clock jumped.
+//! 2. One turn counts for the patience at most: the election timeout, or more if the process keeps standing still. So time passes
+//!    while this node stays leader, but little passes because a machine slept, or because its clock jumped.
 //! 3. The count is never far ahead of the time in the state ([`Expiries::max_time_jump`]). An outage, or a full disk, lets nothing
 //!    expire all at once when it is over.
 //! 4. A tick expires 4096 keys at most. While more are due, each *round* of ticks is twice as long as the one before, up to
@@ -71,6 +72,7 @@ impl ExpiryClock {
         let elapsed = self.last_turn.replace(now).map_or(Duration::ZERO, |last_turn| now.since(last_turn));
         let counted = if elapsed > max_step { max_step } else { elapsed };
         mutate!(counted, SleepAges => elapsed);
+        mutate!(counted, StallsSlowTtls => counted.min(Duration::from_millis(300)));
         self.reading += counted;
         let max_reading = Duration::from_millis(expiries.time().saturating_add(expiries.max_time_jump()));
         if self.reading > max_reading {

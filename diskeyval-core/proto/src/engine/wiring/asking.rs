@@ -9,7 +9,7 @@ use crate::client::Uplink;
 use crate::engine::Engine;
 use crate::engine::own::Phase;
 use crate::engine::parts::parts;
-use crate::engine::wiring::standing::refusal;
+use crate::engine::wiring::standing::{adapt_for_client, refusal};
 use crate::fleet::handover::Departure;
 use crate::io::{Answer, Needs, Read, Request};
 use crate::kv::BackupStream;
@@ -82,6 +82,8 @@ impl Engine {
                 if let Asker::Program(_) = asker {
                     crate::kv::count_locks(&self.state.kv, &mut status.activity);
                     status.activity.processes = self.processes_of_leases();
+                } else {
+                    adapt_for_client(self, &mut status);
                 }
                 self.requests.answer(asker, Answer::Status(status));
             }
@@ -129,7 +131,7 @@ impl Engine {
     ) -> Result<(), Error> {
         let needs = request.needs();
         match &self.phase {
-            // The observers of a member stay until it stops: all other members may be ending, too.
+            // The remote clients and observers of a member stay until it stops: all other members may be ending, too.
             Phase::HandingOver(_)
                 if matches!(needs, Needs::Cluster)
                     && !is_of_client

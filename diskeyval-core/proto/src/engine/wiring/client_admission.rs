@@ -2,32 +2,51 @@
 //!
 //! | This node | Remote clients |
 //! |---|---|
-//! | is not a serving member, or hands over | are all disconnected |
-//! | has known a leader within the last election timeout | are served |
-//! | has known none for longer | may stay while they are idle; no new ones are accepted |
-//! | has known none for [`LEADERLESS_TIMEOUT`] either | are all disconnected |
+//! | is not a member, or stops | are all disconnected |
+//! | has had contact with its cluster within two election timeouts, also if it hands over | are served |
+//! | has had none for longer | may stay while they are idle; no new ones are accepted |
+//! | has had none for its patience and [`IDLE_CLIENTS_STAY`] | are all disconnected |
+//!
+//! Observers stay for longer, since an observer that moves may have to copy the state again.
 
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::engine::Engine;
 use crate::engine::own::Phase;
-use crate::types::CloseReason;
+use crate::mutants::{Mutant, is};
+use crate::types::{CloseReason, ConnId};
 
-/// How long a node without a leader keeps its idle remote clients.
-const LEADERLESS_TIMEOUT: Duration = Duration::from_secs(5);
+/// The election timeouts without contact after which a client that waits had better ask another node. An ordinary election takes
+/// no longer.
+const CLIENT_TIMEOUTS: u32 = 2;
+
+/// The same for an observer.
+const OBSERVER_TIMEOUTS: u32 = 4;
+
+/// How long a node keeps its idle remote clients after it has given up on its leader.
+const IDLE_CLIENTS_STAY: Duration = Duration::from_secs(5);
 
 impl Engine {
     /// Accepts or disconnects remote clients and observers, and drops their outdated scans.
     #[inline]
     pub(in crate::engine) fn admit_clients(&mut self) {
-        let leaderless_for = self.clients.leaderless_for(self.raft.leader().is_some(), self.now);
+        let out_of_contact = self.raft.time_out_of_contact();
         self.expire_scans();
         let refusal = self.refusal_of_clients();
         // Only a cluster with discovery has observers.
         if self.autopilot.discovery.is_some() {
-            self.admit_observers(refusal.clone());
+            self.admit_observers(refusal.clone(), out_of_contact);
         }
-        self.admit_remote_clients(refusal, leaderless_for);
+        if self.is_handing_over() && is(Mutant::EndingNodeRefusesClients) {
+            self.transport.serve_clients(Some(CloseReason::Stopping));
+            return;
+        }
+        if refusal.is_some() || out_of_contact.is_zero() {
+            self.transport.serve_clients(refusal);
+        } else {
+            self.admit_without_contact(out_of_contact);
+        }
     }
 
     /// Drops the scans that were not continued in time, or that keep too much of earlier states in memory.
@@ -43,39 +62,50 @@ impl Engine {
     fn refusal_of_clients(&self) -> Option<CloseReason> {
         match &self.phase {
             Phase::Serving | Phase::HandingOver(_) if self.is_member() && !self.observer.is_active() => None,
-            Phase::Opening(_) | Phase::Serving | Phase::HandingOver(_) => Some(CloseReason::NotServing),
-            Phase::Stopping { .. } | Phase::Stopped | Phase::Halted(_) | Phase::Damaged(..) => {
-                Some(CloseReason::Stopping)
-            }
+            Phase::Opening(_) | Phase::Serving => Some(CloseReason::NotServing),
+            Phase::HandingOver(_)
+            | Phase::Stopping { .. }
+            | Phase::Stopped
+            | Phase::Halted(_)
+            | Phase::Damaged(..) => Some(CloseReason::Stopping),
         }
     }
 
-    /// Serves observers while this member keeps up with a leader. Unlike remote clients, they stay during a handover.
-    fn admit_observers(&mut self, mut refusal: Option<CloseReason>) {
+    /// Serves observers while this member keeps up with a leader.
+    fn admit_observers(&mut self, refusal: Option<CloseReason>, out_of_contact: Duration) {
+        let timeout = self.settings.election_timeout;
         let lags = self.peer_facts.is_lagging(&self.own.id, &self.raft);
         // This call also records the times by which it judges, so it is made even if there is a refusal.
-        let is_fit = self.feeds.update_fitness(lags, self.now, self.settings.election_timeout);
-        if refusal.is_none() && !is_fit {
-            refusal = Some(CloseReason::NotServing);
+        let is_fit = self.feeds.update_fitness(lags, self.now, timeout);
+        if refusal.is_some() || !is_fit {
+            self.transport.serve_observers(refusal.or(Some(CloseReason::NotServing)));
+        } else if out_of_contact.is_zero() || out_of_contact < timeout * OBSERVER_TIMEOUTS {
+            self.transport.serve_observers(None);
+        } else {
+            if is(Mutant::PatienceKeepsObservers) {
+                return;
+            }
+            // This member is still patient with its leader. An observer in the middle of a snapshot would lose its copy.
+            let may_move = |conn: &ConnId| {
+                self.transport.clients.is_observer(*conn) && !self.feeds.has_transfer_to(*conn)
+            };
+            let waiting: Vec<ConnId> = self.clients.waiting().filter(may_move).collect();
+            self.transport.serve_fewer_observers(&waiting, CloseReason::NotServing);
         }
-        self.transport.serve_observers(refusal);
     }
 
-    /// Applies the table at the top of this file.
-    #[inline]
-    fn admit_remote_clients(&mut self, refusal: Option<CloseReason>, leaderless_for: Duration) {
-        if self.is_handing_over() {
-            // The node is about to stop, so its clients move now.
-            self.transport.serve_clients(Some(CloseReason::Stopping));
-        } else if refusal.is_some() {
-            self.transport.serve_clients(refusal);
-        } else if leaderless_for < self.settings.election_timeout {
-            // There is a leader, or an ordinary election is about to bring one.
+    /// Applies the table at the top of this file, at a member whose contact with its cluster is late.
+    #[inline(never)]
+    fn admit_without_contact(&mut self, out_of_contact: Duration) {
+        if out_of_contact < self.settings.election_timeout * CLIENT_TIMEOUTS {
             self.transport.serve_clients(None);
-        } else if leaderless_for < LEADERLESS_TIMEOUT {
-            // Clients that wait for an answer may get it elsewhere. Idle ones stay through the election, because their handshakes
-            // would cost the next leader its time.
-            let waiting = self.clients.waiting_clients_if_few(&self.transport);
+        } else if out_of_contact < self.raft.patience() + IDLE_CLIENTS_STAY {
+            // Idle clients stay through the election, because their handshakes would cost the next leader its time.
+            let is_client = |conn: &ConnId| !self.transport.clients.is_observer(*conn);
+            let mut waiting: Vec<ConnId> = self.clients.waiting().filter(is_client).collect();
+            if waiting.len() > 64 && is(Mutant::CrowdStays) {
+                waiting.clear();
+            }
             self.transport.serve_fewer_clients(&waiting, CloseReason::NotServing);
         } else {
             // This node may be cut off from the majority.

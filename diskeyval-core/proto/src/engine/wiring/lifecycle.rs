@@ -10,8 +10,8 @@
 //! ```
 //!
 //! - `Opening` reads and verifies the directory. A memory-only node begins in `Serving`.
-//! - `HandingOver` waits until the cluster can do without this node. Only a node that leaves the cluster goes through it, or one that
-//!   uses *discovery*: such nodes find each other through DNS, and manage the membership themselves.
+//! - `HandingOver` waits until the cluster can do without this node. A node goes through it if it leaves the cluster, or if it
+//!   uses *discovery*, with which nodes find each other through DNS and manage the membership themselves.
 //! - `Stopping` ends the leases that the embedding program holds on keys, transfers leadership, and makes the log durable.
 //! - `Damaged` waits for a reset (`reset.rs`) or a recovery (`recovery.rs`), and then opens the directory again. A reset can also
 //!   lead from `Serving` back to `Opening`.
@@ -69,10 +69,13 @@ impl Engine {
         let mut engine = Engine::with_empty_state(&settings, incarnation, &mut prng);
         if settings.storage == StorageKind::Disk {
             engine.transport.set_not_ready(CloseReason::Starting);
+            // What the store writes into a new directory, and expects in an existing one.
+            let identity = origin(&settings, incarnation, &mut prng);
             // With discovery, the node may never become a member, so its log may stay empty. Little space is preallocated then.
-            let opening = Opening::new(origin(&settings, incarnation, &mut prng))
-                .may_stay_empty(settings.discovery.is_some());
-            let opener = Opener::new(opening, NextIncarnation { settings, prng });
+            let opening = Opening::new(identity).may_stay_empty(settings.discovery.is_some());
+            // If the directory is damaged, a reset needs these to start the node again with new data.
+            let next_incarnation = NextIncarnation { settings, prng };
+            let opener = Opener::new(opening, next_incarnation);
             engine.enter_phase(Phase::Opening(Box::new(opener)));
         }
         engine
@@ -119,9 +122,9 @@ impl Engine {
         debug_assert!(self.phase.leads_to(&next), "no node goes from {:?} to {next:?}", self.phase);
         // With discovery, the node tells others that it is ending, so that no leader admits it.
         if next.is_ending()
-            && let Some(replicas) = self.transport.replicas_mut()
+            && let Some(discovery) = self.transport.replicas_mut()
         {
-            replicas.placement.is_ending = true;
+            discovery.placement.is_ending = true;
         }
         core::mem::replace(&mut self.phase, next)
     }
@@ -170,14 +173,17 @@ impl Engine {
             // The program has had no change events for the keys in the snapshot.
             self.reported.resync_pending = true;
         }
+        // Each part of the node now takes over what was stored.
         self.own.incarnation = incarnation;
+        // A node that was reset may have belonged to a cluster before, so it must not bootstrap one.
         self.seat.is_reset = is_reset;
         self.snapshots.resume_after_opening(&self.raft, &self.state.kv);
         // This comes before `set_ready`: the first handshake must already contain the cluster id.
         self.set_cluster_and_version();
         self.transport.set_ready(incarnation);
-        if let Some(replicas) = self.transport.replicas_mut() {
-            replicas.set_addresses_from_log(self.raft.addresses_in_log().cloned().collect(), self.now);
+        // Discovery also tries the addresses that the log names, beside those from DNS.
+        if let Some(discovery) = self.transport.replicas_mut() {
+            discovery.set_addresses_from_log(self.raft.addresses_in_log().cloned().collect(), self.now);
         }
         // The members in the snapshot count as applied.
         self.on_members_applied();
@@ -201,12 +207,18 @@ impl Engine {
 
 // Disk operations. The driver performs them, and passes their results back as inputs.
 impl Engine {
-    /// Turns the pending disk operations into effects. The phase decides which part uses the disk.
-    /// An open store first begins to repair any corruption that it has found.
+    /// Turns the pending disk operations into effects, if this node has a disk. They include those that repair corruption.
+    #[inline]
     pub(in crate::engine) fn take_disk_ops(&mut self) {
-        if self.settings.storage == StorageKind::Memory {
-            return;
+        if self.settings.storage == StorageKind::Disk {
+            self.take_ops_of_phase();
         }
+    }
+
+    /// Takes the operations of the part that uses the disk in this phase. An open store first begins to repair any corruption that it
+    /// has found.
+    #[inline(never)]
+    fn take_ops_of_phase(&mut self) {
         let ops = match &mut self.phase {
             Phase::Opening(opener) => opener.opening.take_ops(),
             Phase::Damaged(..) => {
@@ -236,7 +248,7 @@ impl Engine {
         let Phase::Opening(opener) = &mut self.phase else {
             if let Some(waited) = self.raft.store_mut().done(op, result) {
                 // A slow disk lengthens the adaptive election timeout.
-                self.raft.record_delay(waited);
+                self.raft.record_disk_delay(waited);
             }
             return;
         };
@@ -252,6 +264,7 @@ impl Engine {
     /// Reports corruption that the store has found in its files, and rewrites the log from memory if that is needed.
     fn repair_corruption(&mut self) {
         if let Some(corruption) = self.raft.store_mut().take_corruption() {
+            // "Rotten" as in bit rot: the file was intact when it was written.
             self.effects.push_back(Effect::Event(Event::Rotten(corruption)));
         }
         if self.snapshots.is_installing() {
@@ -271,7 +284,8 @@ impl Engine {
     pub(in crate::engine) fn on_stop_request(&mut self, asker: Asker, departure: Departure) {
         match &mut self.phase {
             Phase::Serving => {
-                // A node that leaves, or uses discovery, may have to hand its role over first.
+                // A node that leaves, or uses discovery, may have to hand its role over first. The autopilot, which manages the
+                // membership, decides that. `parts!` lends it the other parts of the engine.
                 let handover = self.autopilot.begin_handover(parts!(self), &self.observer, asker, departure);
                 if let Some(handover) = handover {
                     self.enter_phase(Phase::HandingOver(Box::new(handover)));

@@ -10,10 +10,15 @@ use crate::transport::PeerState;
 
 impl Engine {
     /// Decides whether this node may take part in the bootstrap of a cluster with fixed members. With discovery, the autopilot decides.
+    #[inline]
     pub(in crate::engine) fn check_bootstrap(&mut self) {
-        if self.raft.is_bootstrapped() || self.autopilot.discovery.is_some() {
-            return;
+        if !self.raft.is_bootstrapped() && self.autopilot.discovery.is_none() {
+            self.allow_or_forbid_bootstrap();
         }
+    }
+
+    #[cold]
+    fn allow_or_forbid_bootstrap(&mut self) {
         let status = self.bootstrap.check(self.now, self.transport.peers());
         if self.has_peer_in_other_cluster() {
             // Our genesis is uncommitted, and that of the peer is committed, so drop ours.

@@ -15,6 +15,7 @@ impl Engine {
         for message in self.raft.take_snapshot_messages() {
             let is_replaced = self.snapshots.receive_message(
                 message,
+                self.feeds.has_transfers(),
                 &mut self.raft,
                 &mut self.state.kv,
                 &mut self.requests,
@@ -65,7 +66,7 @@ impl Engine {
         if is_replaced {
             self.on_state_replaced();
         }
-        self.snapshots.finish(&mut self.raft, &self.state.kv, &mut self.requests);
+        self.snapshots.finish(self.feeds.has_transfers(), &mut self.raft, &self.state.kv, &mut self.requests);
     }
 
     /// Updates the other parts after a snapshot has replaced the state.

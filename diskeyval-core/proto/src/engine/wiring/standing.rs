@@ -9,6 +9,7 @@ use crate::client::Uplink;
 use crate::engine::Engine;
 use crate::engine::own::Phase;
 use crate::engine::parts::Belonging;
+use crate::explain::describe_majority_on_machine;
 use crate::io::{Effect, Event};
 use crate::small::SmallSort;
 use crate::transport::PeerState;
@@ -95,6 +96,21 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
         history_after: engine.state.watches.history.complete_after(),
         callers: engine.clients.callers(),
         revision_ages: engine.revision_ages.as_of(engine.now),
+    }
+}
+
+/// Changes a status so that the `health` of a remote client is true. A client of any release reports the obstacles as problems.
+pub(in crate::engine) fn adapt_for_client(engine: &Engine, status: &mut Status) {
+    let mut obstacles = Vec::new();
+    if engine.is_handing_over() {
+        // The cluster still serves this client, but tolerates one failure less.
+        status.standing = as_member(engine);
+        obstacles.push(alloc::format!("{} is ending", engine.own.id));
+    }
+    // The status that a client gets has no machines.
+    obstacles.extend(describe_majority_on_machine(status));
+    if let Some(discovery) = &mut status.discovery {
+        discovery.obstacles.append(&mut obstacles);
     }
 }
 
@@ -275,12 +291,8 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
         Phase::Halted(fault) => return Standing::Halted(fault.to_string()),
         Phase::Damaged(damage, _) => return Standing::Damaged(damage.to_string()),
     }
-    let seated = || {
-        let is_voter = engine.raft.configuration().is_admitted_voter(&engine.own.id, engine.own.incarnation);
-        if is_voter { Standing::Member } else { Standing::Learner }
-    };
     if is_seated_candidate(engine) {
-        return seated();
+        return as_member(engine);
     }
     if let Some(standing) = engine.autopilot.standing_outside(engine.facts(), &engine.observer) {
         return standing;
@@ -289,7 +301,7 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
         return Standing::Removed(REMOVED.into());
     }
     if engine.seat.admitted {
-        return seated();
+        return as_member(engine);
     }
     if let Configuration::Seats(_, members) = engine.raft.configuration()
         && engine.raft.is_bootstrapped()
@@ -328,6 +340,12 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
             Standing::Waiting(alloc::format!("the cluster exists already (says {by}), and {NOT_ADMITTED}"))
         }
     }
+}
+
+/// Returns the standing of an admitted member.
+fn as_member(engine: &Engine) -> Standing {
+    let is_voter = engine.raft.configuration().is_admitted_voter(&engine.own.id, engine.own.incarnation);
+    if is_voter { Standing::Member } else { Standing::Learner }
 }
 
 /// Returns `true` for a restarted voter that finds no leader. It cannot apply its admission before there is one, and what it lacks is a

@@ -119,6 +119,27 @@ fn a_majority_in_one_zone_is_a_problem_if_the_members_have_another_zone() {
 }
 
 #[test]
+fn a_majority_on_one_machine_is_a_problem_if_the_members_have_another_machine() {
+    let on = |machines: &[&str]| {
+        let mut status = discovering(2);
+        add_member(&mut status, "node-4", Part::Learner);
+        status
+            .members
+            .iter_mut()
+            .zip(machines)
+            .for_each(|(member, machine)| member.machine = Some((*machine).into()));
+        listed(&status)
+    };
+    for machines in [&[][..], &["a", "a"], &["a", "a", "a", "a"], &["a", "b", "c", "a"]] {
+        assert_eq!(on(machines), [""; 0], "{machines:?}");
+    }
+    assert_eq!(on(&["a", "a", "a", "b"]).len(), 1);
+    let expected = "majority_on_machine: the machine a has 2 of 3 voters (node-1, node-3), so its loss would stop the cluster: the \
+        voters need three machines or more";
+    assert_eq!(on(&["a", "b", "a"]), [expected]);
+}
+
+#[test]
 fn a_hung_disk_is_listed_beside_another_trouble() {
     let mut status = node(2);
     status.latencies.slow.election_timeout = Duration::from_millis(300);

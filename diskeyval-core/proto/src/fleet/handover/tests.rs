@@ -3,21 +3,24 @@ use crate::fleet::ranking::tests::check;
 
 const TENTH: Duration = Duration::from_millis(100);
 
-fn steps(situation: Situation, progress_until: u32) -> Vec<u32> {
-    steps_within(100, situation, progress_until)
+fn temporary(successor: Successor, rest: Rest) -> Situation {
+    Situation { temporary: Some(TemporaryVoter { successor, rest }), ..Situation::default() }
 }
 
-/// Returns in which tenths of a second a handover of 10 s takes its steps, if there is progress up to one of them. The grace is in
-/// tenths, too.
-fn steps_within(grace: u32, situation: Situation, progress_until: u32) -> Vec<u32> {
-    let (mut handover, mut times) =
-        (Handover::new(Departure::End, Instant::ZERO, TENTH * 100, TENTH * grace), Vec::new());
-    for tenth in 0..1000 {
+/// Returns when a handover announces itself, becomes overdue, and stops. All times are in tenths of a second, and the run ends
+/// after 200 s. `situation` is `None` while the process stands still.
+fn steps_of(
+    mut handover: Handover,
+    progress_until: u32,
+    situation: impl Fn(u32) -> Option<Situation>,
+) -> Vec<u32> {
+    let mut times = Vec::new();
+    for tenth in 0..2000 {
         let now = Instant::ZERO + TENTH * tenth;
         if tenth <= progress_until {
             handover.record_progress(now);
         }
-        while let Some(step) = handover.step(now, situation) {
+        while let Some(step) = situation(tenth).and_then(|situation| handover.step(now, situation)) {
             times.push(tenth);
             if matches!(step, Step::Stop(_)) {
                 return times;
@@ -27,61 +30,97 @@ fn steps_within(grace: u32, situation: Situation, progress_until: u32) -> Vec<u3
     times
 }
 
-#[test]
-fn only_time_without_progress_counts_for_the_end_and_all_time_for_the_half() {
-    assert_eq!(steps(Situation::default(), 0), [0, 50, 100]);
-    assert_eq!(steps(Situation::default(), 300), [0, 50, 400]);
-    assert_eq!(steps(Situation { can_be_spared: true, ..Situation::default() }, 0), [0, 15]);
-    assert_eq!(steps(Situation { is_free: true, ..Situation::default() }, 0), [0, 0]);
+fn ending(timeout: u32, grace: u32) -> Handover {
+    Handover::new(Departure::End, Instant::ZERO, TENTH * timeout, TENTH * grace)
 }
 
 #[test]
-fn a_voter_is_overdue_without_progress_or_shortly_before_its_kill() {
-    assert_eq!(steps_within(600, Situation::default(), 0), [0, 50, 100]);
-    assert_eq!(steps_within(600, Situation::default(), 300), [0, 350, 400]);
-    assert_eq!(steps_within(600, Situation::default(), 800), [0, 550, 900]);
-    assert_eq!(steps_within(40, Situation::default(), 300), [0, 20, 400]);
-}
-
-#[test]
-fn an_awaited_voter_is_overdue_only_before_its_kill_or_after_it_has_lost_its_successor() {
-    assert_eq!(steps_within(600, Situation { is_awaited: true, ..Situation::default() }, 0), [0, 100, 550]);
-    let at = |tenths| Instant::ZERO + TENTH * tenths;
-    let mut handover = Handover::new(Departure::End, at(0), TENTH * 100, TENTH * 600);
-    let has_step = |tenth: &u32| {
-        handover.step(at(*tenth), Situation { is_awaited: *tenth < 200, ..Situation::default() }).is_some()
-    };
-    assert_eq!((0..=300).filter(has_step).collect::<Vec<_>>(), [0, 100, 250, 300]);
-}
-
-#[test]
-fn a_voter_whose_data_is_awaited_says_so_once_and_stays_until_that_ends() {
-    let awaited = Situation { is_awaited: true, ..Situation::default() };
-    assert_eq!(steps(awaited, 0), [0, 50, 100]);
-    let at = |tenths| Instant::ZERO + TENTH * tenths;
-    for (departure, ends_at) in [(Departure::End, 601), (Departure::Leave, 100)] {
-        let mut handover = Handover::new(departure, at(0), TENTH * 100, TENTH * 100);
-        let stops = |tenth: &u32| {
-            let situation = if *tenth <= 500 { awaited } else { Situation::default() };
-            matches!(handover.step(at(*tenth), situation), Some(Step::Stop(_)))
-        };
-        assert_eq!((0..1000).find(stops), Some(ends_at));
+fn each_row_of_the_table_has_its_times() {
+    for (situation, times) in [
+        (Situation { is_free: true, ..Situation::default() }, &[0, 0][..]),
+        (Situation { can_be_spared: true, ..Situation::default() }, &[0, 15]),
+        (Situation::default(), &[0, 200, 400]),
+        (temporary(Successor::None, Rest::Majority), &[0, 200, 400]),
+        (temporary(Successor::None, Rest::Minority), &[0, 50, 400]),
+        (temporary(Successor::None, Rest::None), &[0, 400]),
+    ] {
+        assert_eq!(steps_of(ending(400, 1100), 0, |_| Some(situation)), times, "{situation:?}");
     }
+    assert_eq!(
+        steps_of(ending(30, 600), 0, |_| Some(temporary(Successor::None, Rest::Minority))),
+        [0, 15, 30]
+    );
+}
+
+#[test]
+fn the_deadline_leaves_a_handover_or_half_of_the_grace_for_the_removal() {
+    for (timeout, grace, deadline) in
+        [(100, 100, 50), (100, 40, 20), (100, 200, 100), (100, 600, 500), (400, 1100, 700)]
+    {
+        let waits = |_| Some(temporary(Successor::Linked, Rest::Minority));
+        assert_eq!(steps_of(ending(timeout, grace), 0, waits), [0, deadline]);
+    }
+}
+
+#[test]
+fn progress_restarts_the_quiet_but_does_not_move_the_deadline() {
+    let lasting = |_| Some(Situation::default());
+    assert_eq!(steps_of(ending(100, 100), 300, lasting), [0, 50, 400]);
+    assert_eq!(steps_of(ending(100, 600), 300, lasting), [0, 350, 400]);
+    assert_eq!(steps_of(ending(100, 600), 800, lasting), [0, 500, 900]);
+}
+
+#[test]
+fn a_silent_successor_counts_until_the_deadline() {
+    let silent = |_| Some(temporary(Successor::Silent, Rest::None));
+    assert_eq!(steps_of(ending(100, 1200), 0, silent), [0, 1100, 1200]);
+    assert_eq!(steps_of(ending(100, 100), 0, silent), [0, 50, 150]);
+}
+
+#[test]
+fn the_quiet_begins_when_the_last_successor_goes() {
+    let successor = |tenth| if tenth < 200 { Successor::Linked } else { Successor::None };
+    let situation = |tenth| Some(temporary(successor(tenth), Rest::Majority));
+    assert_eq!(steps_of(ending(100, 600), 0, situation), [0, 250, 300]);
+}
+
+#[test]
+fn a_voter_that_leaves_waits_for_no_successor() {
+    let leaving = Handover::new(Departure::Leave, Instant::ZERO, TENTH * 100, TENTH * 600);
+    assert_eq!(steps_of(leaving, 0, |_| Some(temporary(Successor::Linked, Rest::Majority))), [0, 50, 100]);
 }
 
 #[test]
 fn a_voter_whose_own_pause_has_broken_its_links_waits_for_new_ones() {
-    let at = |tenths| Instant::ZERO + TENTH * tenths;
-    let awaited = Situation { is_awaited: true, ..Situation::default() };
-    for (is_linked_again, ends_at) in [(true, None), (false, Some(220))] {
-        let mut handover = Handover::new(Departure::End, at(0), TENTH * 100, TENTH * 600);
-        assert_eq!(handover.step(at(0), awaited), Some(Step::Notify));
-        let stops = |tenth: &u32| {
-            let situation = if is_linked_again && *tenth > 130 { awaited } else { Situation::default() };
-            matches!(handover.step(at(*tenth), situation), Some(Step::Stop(_)))
+    for (linked_again_at, times) in [(130, &[0, 120][..]), (u32::MAX, &[0, 120, 220])] {
+        let situation = |tenth| match tenth {
+            1..120 => None,
+            120.. if tenth < linked_again_at => Some(temporary(Successor::Silent, Rest::None)),
+            _ => Some(temporary(Successor::Linked, Rest::None)),
         };
-        assert_eq!((120..500).find(stops), ends_at);
+        assert_eq!(steps_of(ending(100, 100), 0, situation), times);
     }
+}
+
+#[test]
+fn a_voter_is_held_by_a_successor_only_after_its_handover_time() {
+    let at = |tenths| Instant::ZERO + TENTH * tenths;
+    let mut handover = ending(100, 600);
+    handover.step(at(0), temporary(Successor::Silent, Rest::None));
+    assert_eq!([99, 100].map(|tenths| handover.is_held_by_successor(at(tenths))), [false, true]);
+    handover.step(at(101), temporary(Successor::None, Rest::None));
+    assert!(!handover.is_held_by_successor(at(101)));
+}
+
+#[test]
+fn a_silent_learner_stays_while_a_temporary_voter_ends_unless_its_place_is_needed() {
+    check(&[
+        ("A% B% C%. d%?", ""),
+        ("A% B% C% d%?", "removes the learner d (it is silent)"),
+        ("A B C. d?", "removes the learner d (it is silent)"),
+        ("A% B% C%. d%.", "removes the learner d (it is ending)"),
+        ("A% B% C%. d? e? f? g? h? i? j?", "removes the learner d (it is silent)"),
+    ]);
 }
 
 #[test]
@@ -99,7 +138,7 @@ fn only_a_lasting_voter_beside_a_lasting_majority_stops_with_its_vote() {
 }
 
 #[test]
-fn temporary_voters_are_removed_only_at_half_time_and_if_another_remains() {
+fn temporary_voters_are_removed_only_once_a_voter_is_overdue_and_if_another_remains() {
     check(&[
         ("A% B%. C%.", ""),
         ("A% B%: C%.", "removes the voter B (it is ending), C (it is ending)"),

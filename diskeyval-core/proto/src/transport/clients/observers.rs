@@ -151,6 +151,12 @@ impl Transport {
         }
     }
 
+    /// Disconnects these observers, and serves only the others that are connected already.
+    pub(crate) fn serve_fewer_observers(&mut self, leaving: &[ConnId], why: CloseReason) {
+        leaving.iter().for_each(|conn| self.close_client(*conn, why.clone()));
+        self.clients.observers.refusal = Some(why);
+    }
+
     #[cold]
     fn refuse_observers(&mut self, refusal: Option<CloseReason>) {
         if let Some(why) = &refusal {

@@ -50,8 +50,8 @@ pub struct Discovery {
         skip_serializing_if = "is_default_handover"
     )]
     pub handover: Duration,
-    /// The time from SIGTERM until the platform kills the process. While a successor is connected, temporary voters keep their votes
-    /// until shortly before that. Default: `handover`.
+    /// The time from SIGTERM until the platform kills the process. While they have a successor, temporary voters keep their votes
+    /// until `handover`, or half of this time, is left. Default: `handover`.
     #[doc(alias = "terminationGracePeriodSeconds")]
     #[serde(
         rename = "stopGraceMs",
