@@ -50,7 +50,7 @@ pub struct Step {
 /// What an operation has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum StepKind {
-    /// Metadata at the start of a batch. Its key says which Redis command stands behind each of the following steps, such as
+    /// Metadata at the start of a batch. Its key says which Redis command has caused each of the following steps, such as
     /// "the second one is an `APPEND`".
     Note,
     /// The operation changed nothing. It gets a step only after a `Note`, so that "the second one" stays the second.

@@ -156,7 +156,7 @@ impl SlowLeaders {
     pub(in crate::engine) fn measure_round_trips(&mut self, node: &mut Parts<'_>) {
         let is_receiving_snapshot = node.snapshots.received_bytes().is_some();
         if is_receiving_snapshot {
-            // The leader's notice of this snapshot may be stuck behind the snapshot itself.
+            // The leader's notice of this snapshot may be queued after the snapshot itself.
             self.on_snapshot_transfer_progress(node);
         }
         let now = node.now;

@@ -2,7 +2,7 @@
 //!
 //! # Notes
 //!
-//! Operations do not show the Redis command behind them: `SET` and `APPEND` both just write a key. So the Redis server begins a batch
+//! Operations do not show their Redis command: `SET` and `APPEND` both just write a key. So the Redis server begins a batch
 //! with a *note*: checks without a condition, which change nothing, and whose keys list the keyspace events. A transaction that reads
 //! `a` and appends to `b` becomes:
 //!

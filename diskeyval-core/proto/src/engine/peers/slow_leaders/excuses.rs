@@ -7,7 +7,7 @@
 //! A snapshot that is slower than the writes may never end. So the leader sends no notice of such a snapshot after a *severe*
 //! complaint: one whose round trip took a whole election timeout.
 //!
-//! A notice queues behind the snapshot itself, so it may not reach the member that gets the snapshot. Therefore a member that is
+//! A notice is queued after the snapshot itself, so it may not reach the member that gets the snapshot. Therefore a member that is
 //! receiving a snapshot acts as if it had the notice. A member that does not vote cannot tell whether a snapshot is on its way to it,
 //! and leaves the replacement to the voters.
 //!
