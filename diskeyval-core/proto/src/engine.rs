@@ -31,7 +31,7 @@ use autopilot::Autopilot;
 pub use autopilot::HANDOVER_LIMIT;
 use clients::{Clients, Server};
 use disk::Disk;
-use own::{EngineSettings, Own, OwnSeat, Phase};
+use own::{Admission, EngineSettings, Own, Phase};
 use parts::parts;
 use peers::announced::Announced;
 use peers::{peer_facts, rosters, slow_leaders};
@@ -120,7 +120,7 @@ pub struct Engine {
     /// The single-node recovery or restore in progress.
     recovery: Recovery,
     /// Whether this node is admitted as a member.
-    seat: OwnSeat,
+    admission: Admission,
     /// What was last reported to the program.
     reported: Reported,
     /// What was last announced to the peers.
@@ -272,7 +272,7 @@ impl Engine {
     /// Returns `true` if a committed entry admits this node's incarnation as a voter or learner, and the node knows of no
     /// removal since. Only then does the node serve requests.
     pub fn is_member(&self) -> bool {
-        self.seat.is_member(self.state.kv.applied())
+        self.admission.is_member(self.state.kv.applied())
     }
 
     /// Returns `true` if this node is admitted and no membership change is in progress. Then a rolling
@@ -363,9 +363,21 @@ impl Engine {
     /// Borrows the parts that the autopilot and the observer read.
     #[inline(always)]
     fn facts(&self) -> parts::Facts<'_> {
-        let Engine { now, phase, own, settings, seat, snapshots, raft, transport, requests, state, .. } =
-            self;
-        parts::Facts { now: *now, phase, own, settings, seat, snapshots, raft, transport, requests, state }
+        let Engine {
+            now, phase, own, settings, admission, snapshots, raft, transport, requests, state, ..
+        } = self;
+        parts::Facts {
+            now: *now,
+            phase,
+            own,
+            settings,
+            admission,
+            snapshots,
+            raft,
+            transport,
+            requests,
+            state,
+        }
     }
 
     /// Returns `false` while a rollout must not go on: this replica has neither been a voter, nor been linked to all voters.

@@ -95,7 +95,7 @@ impl Autopilot {
 
 /// Returns `true` if the data of this node disappears when its process ends.
 fn is_temporary(node: Facts<'_>) -> bool {
-    node.transport.replicas().is_some_and(|replicas| replicas.placement.is_temporary)
+    node.transport.discovery().is_some_and(|replicas| replicas.placement.is_temporary)
 }
 
 /// Returns the profile of a replica whose introduction is `age` old. A replica of an earlier release reports
@@ -117,7 +117,7 @@ impl Autopilot {
     pub(super) fn manage_members_and_probes(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         self.check_settled(node, observer);
         let waits_for_disk = observer.disk_obstacle(node.facts()).is_some();
-        if let Some(replicas) = node.transport.replicas_mut() {
+        if let Some(replicas) = node.transport.discovery_mut() {
             replicas.placement.waits_for_disk = waits_for_disk;
         }
         let outlook = if node.raft.is_leader() {
@@ -143,7 +143,7 @@ impl Autopilot {
         Some(Founding {
             id: &node.own.id,
             own: node.transport.own_probe(),
-            replicas: node.transport.replicas()?,
+            replicas: node.transport.discovery()?,
             voters: self.discovery.as_ref()?.voters,
             grace: self.founding_grace,
             is_one_address: self.is_one_address,
@@ -157,9 +157,9 @@ impl Autopilot {
             return;
         }
         self.remember_or_forget_cluster(node, observer);
-        let Some(replicas) = node.transport.replicas_mut() else { return };
+        let Some(replicas) = node.transport.discovery_mut() else { return };
         let own = node.raft.log().genesis().map(|genesis| genesis.cluster);
-        replicas.may_found = own.is_none() && !node.seat.is_reset && !node.settings.joins;
+        replicas.may_found = own.is_none() && !node.admission.is_reset && !node.settings.joins;
         match (own, &replicas.met) {
             (Some(own), Some((member, other))) if own != *other => {
                 let decision = format!("gives up its founding, since {member} belongs to a cluster");
@@ -174,7 +174,7 @@ impl Autopilot {
                 let names: Vec<&str> = voters.iter().map(|seat| seat.id.as_str()).collect();
                 node.report_decision(format!("founds a cluster with the voters {}", names.join(", ")));
                 node.raft.bootstrap(voters);
-                if let Some(replicas) = node.transport.replicas_mut() {
+                if let Some(replicas) = node.transport.discovery_mut() {
                     replicas.may_found = false;
                 }
             }
@@ -193,7 +193,7 @@ impl Autopilot {
     /// forget the cluster does so once the cluster has vanished.
     fn remember_or_forget_cluster(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         let may_forget = self.may_forget_cluster(node.facts(), observer);
-        let Some(replicas) = node.transport.replicas_mut().filter(|replicas| replicas.met.is_some()) else {
+        let Some(replicas) = node.transport.discovery_mut().filter(|replicas| replicas.met.is_some()) else {
             return;
         };
         if may_forget {
@@ -218,7 +218,7 @@ impl Autopilot {
         if !in_doubt.is_empty() {
             return outlook(Pace::Calm, in_doubt);
         }
-        let Some(replicas) = node.transport.replicas() else { return outlook(Pace::Calm, Vec::new()) };
+        let Some(replicas) = node.transport.discovery() else { return outlook(Pace::Calm, Vec::new()) };
         let mut members = replicas
             .answered()
             .filter(|(_, replica)| replica.probe.cluster().is_some() && replica.id != node.own.id);
@@ -277,7 +277,7 @@ impl Autopilot {
 
     /// Exchanges introductions with a newly linked member. Its process may run another release than the last one.
     pub(super) fn introduce_self(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
-        let Some(introduction) = node.transport.replicas().map(|replicas| replicas.introduction(node.now))
+        let Some(introduction) = node.transport.discovery().map(|replicas| replicas.introduction(node.now))
         else {
             return;
         };
@@ -338,7 +338,7 @@ impl Autopilot {
 
     /// Returns what this node knows about a member: from its link, or else from a probe.
     fn profile_of(&self, node: Facts<'_>, id: &NodeId) -> Option<Profile> {
-        let replicas = node.transport.replicas()?;
+        let replicas = node.transport.discovery()?;
         if *id == node.own.id {
             return Some(profile(node, &replicas.introduction(node.now), Duration::ZERO));
         }
@@ -372,7 +372,7 @@ impl Autopilot {
         let (Some(discovery), Some(members)) = (&self.discovery, node.state.kv.members()) else {
             return;
         };
-        if self.has_settled || !node.seat.admitted {
+        if self.has_settled || !node.admission.admitted {
             return;
         }
         let is_linked =

@@ -116,7 +116,7 @@ impl Observer {
             self.check_cluster(node);
         }
         let Some(Observing { feed, .. }) = self.active.as_deref_mut() else { return };
-        let Some(replicas) = node.transport.replicas() else { return };
+        let Some(replicas) = node.transport.discovery() else { return };
         let found = node.transport.found_members().filter(|(.., cluster)| *cluster == feed.cluster);
         let mut addresses: Vec<Address> = found.map(|(address, ..)| address.clone()).collect();
         if feed.mode == Mode::Feed {
@@ -186,9 +186,9 @@ impl Observer {
 
     /// Returns the cluster to observe, if no learner slot is free and no leader contacts this replica.
     fn cluster_to_observe(&self, node: Facts<'_>) -> Option<ClusterId> {
-        let replicas = node.transport.replicas()?;
+        let replicas = node.transport.discovery()?;
         let own_cluster = node.transport.own_probe().cluster();
-        let is_dismissed = node.seat.removed_by.is_some()
+        let is_dismissed = node.admission.removed_by.is_some()
             && node.raft.leader().is_none_or(|leader| !node.transport.is_linked(leader));
         // A member with links would learn of its removal, unless its peers were removed with it. Then probes
         // find members that its log lacks.
@@ -233,7 +233,7 @@ impl Observer {
     /// Returns the addresses that have to answer before this replica knows whether its cluster is gone.
     pub(super) fn addresses_in_doubt(&self, node: Facts<'_>) -> Vec<Address> {
         let since = self.active.as_ref().and_then(|observing| observing.unserved_since);
-        match (since, node.transport.replicas()) {
+        match (since, node.transport.discovery()) {
             (Some(since), Some(replicas)) => replicas.unchecked_since(since).cloned().collect(),
             _ => Vec::new(),
         }
@@ -260,7 +260,7 @@ impl Observer {
             node.requests.session_lost();
         }
         self.end_feed(node, &CloseReason::Starting);
-        if node.seat.admitted {
+        if node.admission.admitted {
             node.requests.want_session();
         }
     }
@@ -352,7 +352,7 @@ impl Observer {
         }
         // A member that has restarted has not applied its admission yet.
         if unknown_writes_before.is_none()
-            && !node.seat.admitted
+            && !node.admission.admitted
             && node.facts().in_log() != InLog::Incarnation
             && feed.mode == Mode::Feed
         {
@@ -452,7 +452,7 @@ impl Observer {
         if members.is_joint() || members.seats.len() < wanted {
             return None;
         }
-        let replicas = node.transport.replicas()?;
+        let replicas = node.transport.discovery()?;
         let is_seen = |seat: &Seat| {
             let is_in_seat =
                 |replica: &Replica| replica.id == seat.id && Some(replica.probe.incarnation) == seat.bound;

@@ -63,7 +63,7 @@ impl EngineSettings {
 
 /// What this node knows about its own membership.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct OwnSeat {
+pub(super) struct Admission {
     /// The applied membership names this incarnation.
     pub(super) admitted: bool,
     /// Its storage was created to replace damaged storage. The node may have belonged to a cluster before,
@@ -73,7 +73,7 @@ pub(super) struct OwnSeat {
     pub(super) removed_by: Option<Index>,
 }
 
-impl OwnSeat {
+impl Admission {
     /// Returns `true` if this node is admitted, and no member has reported a removal that it has yet to apply.
     pub(super) fn is_member(&self, applied: Index) -> bool {
         self.admitted && self.removed_by.is_none_or(|by| by <= applied)

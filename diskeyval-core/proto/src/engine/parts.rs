@@ -5,7 +5,7 @@ mod belonging;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 
-use crate::engine::own::{EngineSettings, Own, OwnSeat, Phase};
+use crate::engine::own::{Admission, EngineSettings, Own, Phase};
 use crate::engine::state::State;
 use crate::io::{Effect, Event};
 use crate::raft::Raft;
@@ -25,7 +25,7 @@ pub(super) struct Facts<'e> {
     pub(super) phase: &'e Phase,
     pub(super) own: &'e Own,
     pub(super) settings: &'e EngineSettings,
-    pub(super) seat: &'e OwnSeat,
+    pub(super) admission: &'e Admission,
     pub(super) snapshots: &'e Snapshots,
     pub(super) raft: &'e Raft,
     pub(super) transport: &'e Transport,
@@ -56,7 +56,7 @@ impl<'e> Facts<'e> {
 
     /// Returns what the cluster expects of this node.
     pub(super) fn belonging(self) -> Belonging {
-        Belonging::of(self.seat, self.state.kv.applied(), self.in_log(), self.raft.may_still_be_needed())
+        Belonging::of(self.admission, self.state.kv.applied(), self.in_log(), self.raft.may_still_be_needed())
     }
 }
 
@@ -66,7 +66,7 @@ pub(super) struct Parts<'e> {
     pub(super) phase: &'e mut Phase,
     pub(super) own: &'e Own,
     pub(super) settings: &'e EngineSettings,
-    pub(super) seat: &'e OwnSeat,
+    pub(super) admission: &'e Admission,
     pub(super) snapshots: &'e Snapshots,
     pub(super) raft: &'e mut Raft,
     pub(super) transport: &'e mut Transport,
@@ -78,8 +78,10 @@ pub(super) struct Parts<'e> {
 
 impl Parts<'_> {
     pub(super) fn facts(&self) -> Facts<'_> {
-        let Parts { now, phase, own, settings, seat, snapshots, raft, transport, requests, state, .. } = self;
-        Facts { now: *now, phase, own, settings, seat, snapshots, raft, transport, requests, state }
+        let Parts {
+            now, phase, own, settings, admission, snapshots, raft, transport, requests, state, ..
+        } = self;
+        Facts { now: *now, phase, own, settings, admission, snapshots, raft, transport, requests, state }
     }
 
     /// Reports a decision to the program, and keeps it for the status.
@@ -100,7 +102,7 @@ macro_rules! parts {
             phase: &mut $engine.phase,
             own: &$engine.own,
             settings: &$engine.settings,
-            seat: &$engine.seat,
+            admission: &$engine.admission,
             snapshots: &$engine.snapshots,
             raft: &mut $engine.raft,
             transport: &mut $engine.transport,

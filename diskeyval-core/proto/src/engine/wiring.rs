@@ -6,6 +6,7 @@
 //! | `client_admission` | whether remote clients are served |
 //! | `committed` | applying committed entries |
 //! | `deliveries` | events of the transport |
+//! | `disk_operations` | the exchange of disk operations with the driver |
 //! | `inspect` | access for the simulator |
 //! | `lifecycle` | start, stop and halt |
 //! | `local_reads` | reads that need no turn of the engine |
@@ -21,6 +22,7 @@ mod asking;
 mod client_admission;
 pub(super) mod committed;
 mod deliveries;
+mod disk_operations;
 #[cfg(any(test, feature = "inspect"))]
 mod inspect;
 mod lifecycle;

@@ -18,7 +18,6 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::raft::chains::Chains;
 use crate::raft::change::PendingChange;
 use crate::raft::check_quorum::KnownQuorum;
-use crate::raft::commit_message::CommitMessages;
 use crate::raft::common::Common;
 use crate::raft::lease::Lease;
 use crate::raft::lost_entries::LostEntries;
@@ -63,8 +62,10 @@ pub(super) struct Leader {
     pub(super) chains: Chains,
     /// The time in which reads need no round.
     pub(super) lease: Lease,
-    /// The postponed notifications of the commit index.
-    pub(super) commit_messages: CommitMessages,
+    /// The last entry whose commit all followers are waiting for (`waiting_followers.rs`).
+    pub(super) awaited_by_all: Index,
+    /// When the postponed notifications of the commit index are sent (`commit_message.rs`).
+    pub(super) commit_messages_due_at: Option<Instant>,
     /// The delay of appends to followers that are not needed for the majority.
     pub(super) pacing: Pacing,
     /// The comparison of the members' state hashes (`state_hash.rs`).
@@ -115,7 +116,8 @@ impl Leader {
             rounds: Rounds::default(),
             chains: Chains::default(),
             lease: Lease::new(common.settings.lease),
-            commit_messages: CommitMessages::default(),
+            awaited_by_all: Index(0),
+            commit_messages_due_at: None,
             pacing: Pacing::default(),
             comparison: Comparison::default(),
             transfer: None,
@@ -148,7 +150,7 @@ impl Leader {
             .or(Some(check_quorum_at), Timer::CheckQuorum)
             .or(self.transfer.as_ref().map(|transfer| transfer.give_up_at), Timer::Transfer)
             .or(self.change_deadline(common), Timer::Request)
-            .or(self.commit_messages.due_at, Timer::Commit)
+            .or(self.commit_messages_due_at, Timer::Commit)
             // Paced appends carry the commit index, too, and share its timer.
             .or(self.pacing.due_at, Timer::Commit)
     }
@@ -236,11 +238,11 @@ impl Leader {
         );
         let entry = Entry::new(common.term, payload);
         let changes_members = matches!(entry.payload, Payload::Genesis(_) | Payload::Members(_));
-        // Followers learn at once of the commit of anything but a write or a tick (`commit_message.rs`).
+        // Followers learn at once of the commit of anything but a write or a tick (`waiting_followers.rs`).
         let is_awaited_by_all = !matches!(entry.payload, Payload::Write(_) | Payload::Tick(_));
         let index = common.push(entry);
         if is_awaited_by_all {
-            self.commit_messages.awaited_by_all = index;
+            self.awaited_by_all = index;
         }
         if changes_members {
             self.lost_entries.forget_former_members(common.configuration());
@@ -292,7 +294,8 @@ impl Leader {
                     self.last_progress_at = common.now;
                 }
             }
-            // The follower lacks an entry that it has acknowledged (`lost_entries.rs`).
+            // A link delivers in order, so this is no late rejection: the follower lacks an entry that it has acknowledged
+            // (`lost_entries.rs`).
             DurableMessage::Conflict { probed, .. } if probed <= progress.matched => {
                 let acknowledged = progress.matched;
                 self.on_entries_lost(from, incarnation, acknowledged);

@@ -24,6 +24,8 @@ mod feed;
 mod first_entry;
 mod follower;
 mod heartbeat_rounds;
+#[cfg(any(test, feature = "inspect"))]
+mod inspect;
 mod lag;
 mod leader;
 mod lease;
@@ -53,6 +55,7 @@ mod step_down;
 mod tests;
 mod tracked_followers;
 mod transfer;
+mod waiting_followers;
 
 use bytes::Bytes;
 

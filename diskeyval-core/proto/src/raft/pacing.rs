@@ -6,7 +6,7 @@
 //! 1. Pacing only delays appends, as a network may. No rule of safety depends on it.
 //! 2. No entry is held for longer than the pause. So a follower that fails delays one commit by that much, and the one that
 //!    acknowledges in its place is no longer spare.
-//! 3. Nothing is held for a follower that waits for it (`commit_message.rs`).
+//! 3. Nothing is held for a follower that waits for it (`waiting_followers.rs`).
 
 use core::time::Duration;
 

@@ -3,11 +3,11 @@
 //! `progress.rs` has the state of each follower, and `pacing.rs` decides which followers may wait.
 
 use crate::mutants::{mutate, want_small_batches};
-use crate::raft::commit_message::is_waiting_for_commit;
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::message::{Append, AppendHeader, LeaderMessage, Outgoing};
 use crate::raft::progress::{InFlight, Progress, Replication};
+use crate::raft::waiting_followers::is_waiting_for_commit;
 use crate::types::entry::{MAX_BATCH_ENTRIES, count_fitting_batch};
 use crate::types::{ClusterId, EntryId, Index, MAX_BATCH, earlier};
 
@@ -30,7 +30,7 @@ impl Leader {
             let is_held = self.pacing.hold_if_spare(progress, last, common.now);
             if is_held
                 && self.transfer.is_none()
-                && !is_waiting_for_commit(common, peer, progress, self.commit_messages.awaited_by_all)
+                && !is_waiting_for_commit(common, peer, progress, self.awaited_by_all)
             {
                 self.pacing.due_at =
                     earlier(self.pacing.due_at, progress.held_until.filter(|at| *at > common.now));

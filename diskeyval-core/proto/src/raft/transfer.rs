@@ -288,7 +288,7 @@ impl Raft {
     }
 
     /// Transfers leadership to the best of these voters, unless a transfer is in progress.
-    pub(crate) fn yield_to(&mut self, voters: &[&NodeId]) {
+    pub(crate) fn transfer_leadership_to_best_of(&mut self, voters: &[&NodeId]) {
         let Role::Leader(leader) = &mut self.role else { return };
         if leader.transfer.is_some() {
             return;
@@ -304,7 +304,7 @@ impl Raft {
     }
 
     /// Steps down, and leaves the next election to the other voters.
-    pub(crate) fn step_aside(&mut self) {
+    pub(crate) fn step_down_and_abstain(&mut self) {
         self.common.election.steps_aside = true;
         self.transition(Transition::Follow(self.common.term, None));
     }

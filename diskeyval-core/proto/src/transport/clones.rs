@@ -53,7 +53,7 @@ impl Transport {
 
     /// Returns the address of the original, if this process is a copy.
     pub(crate) fn original(&self) -> Option<&Address> {
-        self.replicas()?.original_of(self.hello.boot)
+        self.discovery()?.original_of(self.hello.boot)
     }
 
     /// Closes all links if this process turns out to be a copy.

@@ -36,12 +36,12 @@ pub(super) fn replicas_of(settings: &Settings) -> Option<Box<Replicas>> {
 }
 
 impl Transport {
-    /// Returns what probes have found, if this node uses discovery.
-    pub(crate) fn replicas(&self) -> Option<&Replicas> {
+    /// Returns the state of discovery, if this node uses it: the replicas that probes have found.
+    pub(crate) fn discovery(&self) -> Option<&Replicas> {
         self.replicas.as_deref()
     }
 
-    pub(crate) fn replicas_mut(&mut self) -> Option<&mut Replicas> {
+    pub(crate) fn discovery_mut(&mut self) -> Option<&mut Replicas> {
         self.replicas.as_deref_mut()
     }
 
@@ -70,13 +70,13 @@ impl Transport {
                 && (one.probe.boot == self.hello.boot || self.boot_of(&one.id) == Some(one.probe.boot))
         };
         let belongs = |one: &Replica| one.probe.cluster() == Some(cluster) || is_own(one);
-        self.replicas().is_none_or(|replicas| replicas.name_means_cluster(&self.hello.cluster_name, belongs))
+        self.discovery().is_none_or(|replicas| replicas.name_means_cluster(&self.hello.cluster_name, belongs))
     }
 
     /// Returns the other replicas that have answered as members of a cluster with the name and the storage of this node.
     pub(crate) fn found_members(&self) -> impl Iterator<Item = (&Address, &Replica, ClusterId)> {
         let wire::Hello { node, cluster_name, storage, .. } = &self.hello;
-        let answered = self.replicas().into_iter().flat_map(Replicas::answered);
+        let answered = self.discovery().into_iter().flat_map(Replicas::answered);
         answered
             .filter(move |(_, one)| {
                 one.id != *node && one.probe.cluster_name == *cluster_name && one.probe.storage == *storage
@@ -139,7 +139,7 @@ impl Transport {
         let learners = self.members.latest.as_ref().map_or(0, |(_, members)| members.learners.len());
         let state = match self.hello.cluster {
             Some(id) => ReplicaState::InCluster { id, is_full: learners >= MAX_LEARNERS },
-            None if self.replicas().is_some_and(is_blank) => ReplicaState::Blank,
+            None if self.discovery().is_some_and(is_blank) => ReplicaState::Blank,
             None => ReplicaState::Waiting,
         };
         let wire::Hello { cluster_name, incarnation, boot, storage, .. } = &self.hello;
@@ -159,7 +159,7 @@ impl Transport {
             false => self.boot_of(id).filter(|_| self.address_of(id).is_none()),
         };
         let is_it = |replica: &Replica| replica.id == *id && Some(replica.probe.boot) == boot;
-        self.replicas()?.preferred().find(|(_, replica)| is_it(replica)).map(|(address, _)| address)
+        self.discovery()?.preferred().find(|(_, replica)| is_it(replica)).map(|(address, _)| address)
     }
 
     /// Forgets the members of a founding that was given up.
@@ -202,7 +202,7 @@ impl Transport {
 
     /// Handles a connection that this node has dialled. Returns `false` if it is for a link.
     pub(super) fn probe_opened(&mut self, conn: ConnId, who: &Identity, dial: DialId) -> bool {
-        let Some(replicas) = self.replicas() else { return false };
+        let Some(replicas) = self.discovery() else { return false };
         if self.peers.values().any(|peer| peer.dial == Dial::Asked(dial)) {
             return false;
         }
@@ -238,8 +238,10 @@ impl Transport {
         if !self.has_probe_details() {
             return self.shut(conn, CloseReason::Replaced, false);
         }
-        let mut details =
-            self.replicas().map(|replicas| replicas.details(&self.own_probe(), self.now)).unwrap_or_default();
+        let mut details = self
+            .discovery()
+            .map(|replicas| replicas.details(&self.own_probe(), self.now))
+            .unwrap_or_default();
         let placement = Placement {
             cluster: self.hello.cluster,
             ..details.introduction.placement.take().unwrap_or_default()
@@ -273,7 +275,7 @@ impl Transport {
         let is_found = |replicas: &Replicas| {
             said.cluster().is_some() || replicas.answered().any(|(_, one)| one.probe.boot == said.boot)
         };
-        if self.replicas().is_some_and(|replicas| {
+        if self.discovery().is_some_and(|replicas| {
             replicas.placement.is_ending && (self.is_linked(from) || is_found(replicas))
         }) {
             self.links.remove(&conn);

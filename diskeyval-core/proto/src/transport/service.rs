@@ -216,9 +216,9 @@ pub(crate) struct Complaint {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub(crate) enum Urgency {
     /// The leader has changed lately, so the voter still waits.
-    Patient,
+    BackingOff,
     /// The leader should yield.
-    Due,
+    Replace,
     /// Also a preferred leader should yield.
     CallsFail,
 }

@@ -124,6 +124,6 @@ impl Transport {
             (Dial::At(at), Some(_)) => Some(at),
             _ => None,
         });
-        dials.chain(self.replicas().and_then(super::Replicas::next_probe)).min()
+        dials.chain(self.discovery().and_then(super::Replicas::next_probe)).min()
     }
 }

@@ -412,7 +412,7 @@ mod tests {
         assert_eq!(service(Service::Placement(placement))[..], [7, 24, 1, 1, b'm', 1, 0, 0, 1, 9]);
         assert_eq!([Service::Overdue, Service::Progress].map(service), [&[7, 25][..], &[7, 26]]);
         let complaint =
-            Service::Complaint(Complaint { term: Term(3), round_trip_ms: 50, urgency: Urgency::Due });
+            Service::Complaint(Complaint { term: Term(3), round_trip_ms: 50, urgency: Urgency::Replace });
         assert_eq!(
             [Service::EchoRequest, Service::Echo, complaint].map(service),
             [&[7, 27][..], &[7, 28], &[7, 29, 3, 50, 1]]

@@ -70,7 +70,7 @@ impl Autopilot {
         node.members().is_some_and(|members| members.members().all(|seat| seat.id == node.own.id))
             && node
                 .transport
-                .replicas()
+                .discovery()
                 .is_none_or(|replicas| self.is_one_address && replicas.targets.len() <= 1)
     }
 
@@ -149,7 +149,7 @@ impl Autopilot {
             && !node.raft.has_living_leader();
         let is_removed = match belonging {
             Belonging::Outside => true,
-            Belonging::Needed => node.seat.removed_by.is_some(),
+            Belonging::Needed => node.admission.removed_by.is_some(),
             Belonging::Expected | Belonging::Seated | Belonging::Member => false,
         };
         Situation {
@@ -310,7 +310,7 @@ impl Autopilot {
     /// Keeps a member that has ended from being admitted again by its last answer to a probe.
     pub(in crate::engine) fn link_down(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
         let was_ending = self.departures.remove(peer).is_some();
-        if was_ending && let Some(replicas) = node.transport.replicas_mut() {
+        if was_ending && let Some(replicas) = node.transport.discovery_mut() {
             replicas.forget(peer);
         }
     }

@@ -215,7 +215,7 @@ impl Autopilot {
         let is_found = |replicas: &Replicas| replicas.answered().any(|(_, replica)| replica.id == id);
         let is_absent = seat.bound.is_none()
             && node.raft.linked_incarnation(&id).is_none()
-            && !node.transport.replicas().is_some_and(is_found);
+            && !node.transport.discovery().is_some_and(is_found);
         Observed {
             id,
             is_voter,
@@ -234,14 +234,14 @@ impl Autopilot {
     /// Returns `true` if two processes answer probes with this id, so that one is a clone.
     fn is_duplicate(&self, node: Facts<'_>, id: &NodeId) -> bool {
         let is_duplicate =
-            node.transport.replicas().is_some_and(|replicas| replicas.duplicate_of(id).is_some());
+            node.transport.discovery().is_some_and(|replicas| replicas.duplicate_of(id).is_some());
         mutate!(is_duplicate, PromotesCopy => false);
         is_duplicate
     }
 
     /// Returns the replicas that this node's own probes have found, and that it could admit.
     pub(super) fn newcomers(&self, node: Facts<'_>, members: &Membership) -> Vec<Newcomer> {
-        let Some(replicas) = node.transport.replicas() else { return Vec::new() };
+        let Some(replicas) = node.transport.discovery() else { return Vec::new() };
         let name_means_own_cluster = node.transport.is_own_cluster_meant();
         mutate!(name_means_own_cluster, UnlistedLeaderAdmits => true);
         if !name_means_own_cluster {

@@ -22,7 +22,7 @@ impl Autopilot {
         observer: &Observer,
         mut obstacles: Vec<String>,
     ) {
-        let Some(replicas) = node.transport.replicas() else { return };
+        let Some(replicas) = node.transport.discovery() else { return };
         match self.standing_outside(node.facts(), observer) {
             Some(Standing::Founding(why) | Standing::Waiting(why)) if !node.raft.is_bootstrapped() => {
                 obstacles.push(why)
@@ -54,7 +54,7 @@ impl Autopilot {
         node: Facts<'_>,
         observer: &Observer,
     ) -> Option<Standing> {
-        let replicas = node.transport.replicas()?;
+        let replicas = node.transport.discovery()?;
         if let Some(original) = node.transport.original() {
             return Some(Standing::Waiting(format!(
                 "two processes have the id {}, and this one is a copy of that at {original}: stop the copy, and start it with a \
@@ -71,7 +71,7 @@ impl Autopilot {
         let own = node.transport.own_probe();
         let why = if let Some((first, second)) = replicas.duplicate_of(&node.own.id) {
             duplicate(&node.own.id, first, second)
-        } else if node.raft.leader().is_some() && node.seat.removed_by.is_none() {
+        } else if node.raft.leader().is_some() && node.admission.removed_by.is_none() {
             "the leader admits this node once it has caught up".into()
         } else if replicas.met.is_some() || node.raft.is_bootstrapped() {
             let mismatch =
@@ -81,7 +81,7 @@ impl Autopilot {
             return Some(Standing::Founding(NO_MAJORITY_OF_FOUNDERS.into()));
         } else if node.settings.joins {
             "this node founds no cluster, and has found none yet: start the members, or list their addresses under this name".into()
-        } else if node.seat.is_reset {
+        } else if node.admission.is_reset {
             KNEW_A_CLUSTER.into()
         } else {
             return Some(Standing::Founding(
@@ -97,7 +97,7 @@ impl Autopilot {
         node: Facts<'_>,
         decisions: &VecDeque<String>,
     ) -> Option<DiscoveryStatus> {
-        let replicas = node.transport.replicas()?;
+        let replicas = node.transport.discovery()?;
         let describe = |(address, target): (&Address, &Target)| match &target.answer {
             Ok(replica) => format!("{address}: {}", replica.id),
             Err(why) => format!("{address}: {why}"),

@@ -62,7 +62,11 @@ impl Opener {
 }
 
 /// Returns the identity for new storage.
-pub(in crate::engine) fn origin(settings: &Settings, incarnation: Incarnation, prng: &mut Prng) -> Origin {
+pub(in crate::engine) fn new_storage_identity(
+    settings: &Settings,
+    incarnation: Incarnation,
+    prng: &mut Prng,
+) -> Origin {
     Origin {
         node: settings.node_id.clone(),
         cluster_name: settings.cluster.clone(),

@@ -8,6 +8,9 @@
 //! 1. On arrival (`subscription/arrivals.rs`), they enter the *backlog*. Entries move on into the log as fast as the disk takes them.
 //! 2. [`Subscription::advance`] handles each other message once the entries before it are applied.
 //!
+//! In each turn, `observer.rs` calls [`take_input`](Subscription::take_input) for each event of the connection, and `receive` for the
+//! first stage. At the end of the turn, it calls `advance`, and then [`keep_connected`](Subscription::keep_connected).
+//!
 //! In the message `LedBy`, the member names its leader and term. It sends that after all entries that it has applied. So at the first
 //! `LedBy` that names a leader, the observer has *caught up*.
 //!
@@ -108,7 +111,8 @@ impl Subscription {
         }
     }
 
-    /// Returns the leader and its term as the member knows them. After a disconnect, the last known ones are still returned for `grace`.
+    /// Returns the leader, if the member knows one, and the term. After a disconnect, the last known ones are still returned for
+    /// `grace`. `None` means that this observer knows neither.
     pub(super) fn leader(&self, now: Instant, grace: Duration) -> Option<(Option<&NodeId>, Term)> {
         let KnownLeader { id, term, last_caught_up_at } = self.leader.as_ref()?;
         (self.caught_up.is_some() || now.since(*last_caught_up_at) < grace).then_some((id.as_ref(), *term))
@@ -128,7 +132,7 @@ impl Subscription {
         self.status.as_ref()?.status()
     }
 
-    /// Handles an event of a connection. Returns the connection if messages may have arrived on it.
+    /// Handles an event of a connection. Returns the connection if messages may have arrived on it, which `receive` then takes.
     pub(super) fn take_input(&mut self, input: Input, node: &mut NodeParts<'_>) -> Option<ConnId> {
         if matches!(input, Input::Opened { .. }) {
             self.choose_feed_start(node.raft);
@@ -161,7 +165,7 @@ impl Subscription {
         let mut status = None;
         // Without a connection, an error has nothing left to close.
         if let Some(conn) = self.uplink.conn() {
-            let handled = stored.and_then(|()| self.handle_queued_messages(conn, node, &mut status));
+            let handled = stored.and_then(|()| self.handle_backlog(conn, node, &mut status));
             if let Err(why) = handled {
                 self.uplink.disconnect(conn, why, node.requests);
             }
@@ -181,7 +185,7 @@ impl Subscription {
 
     /// Handles each message of the backlog whose preceding entries are applied, up to the first one that breaks the protocol.
     /// Leaves the last status that has arrived in `status`, also after such an error.
-    fn handle_queued_messages(
+    fn handle_backlog(
         &mut self,
         conn: ConnId,
         node: &mut NodeParts<'_>,
@@ -195,6 +199,7 @@ impl Subscription {
         Ok(())
     }
 
+    /// Drops the queued messages of a connection that has ended. The queued entries stay.
     fn forget_feed_if_disconnected(&mut self) {
         if !self.uplink.is_connected() {
             self.caught_up = None;
@@ -225,8 +230,8 @@ impl Subscription {
         Ok(None)
     }
 
-    /// Returns what the observer expects of its member, which sets the timeouts of the connection. `None` means that it needs no member
-    /// now, and so does not connect.
+    /// Returns what the observer expects of its member, which sets the timeouts of the connection. `None` means that it has no
+    /// connection, and waits for its disk before it opens one.
     fn expectation(&self, requests: &PendingRequests, is_installing: bool) -> Option<Expectation> {
         if self.waits_for_disk(is_installing) {
             // No member can help while the own disk is behind. An open connection is only checked for silence.
@@ -267,6 +272,7 @@ impl Subscription {
         self.backlog.has_message(applied) || (!is_installing && self.backlog.can_store(raft))
     }
 
+    /// Returns when the connection times out or is tried again, or when the status is due.
     pub(super) fn deadline(&self, requests: &PendingRequests, is_installing: bool) -> Option<Deadline> {
         let next_status_at = self.uplink.is_connected().then_some(self.next_status_at);
         let expectation = self.expectation(requests, is_installing)?;

@@ -1,7 +1,7 @@
 //! What the cluster expects of a node. The value is computed: a stored one would need transitions for truncations, snapshots and
 //! reported removals.
 
-use crate::engine::own::OwnSeat;
+use crate::engine::own::Admission;
 use crate::types::Index;
 
 /// How closely a node is tied to its cluster. Each value is a closer tie than the one before.
@@ -31,12 +31,12 @@ pub(in crate::engine) enum InLog {
 }
 
 impl Belonging {
-    pub(super) fn of(seat: &OwnSeat, applied: Index, in_log: InLog, may_be_needed: bool) -> Belonging {
-        if seat.is_member(applied) {
+    pub(super) fn of(admission: &Admission, applied: Index, in_log: InLog, may_be_needed: bool) -> Belonging {
+        if admission.is_member(applied) {
             return Belonging::Member;
         }
         // A reported removal overrides the stored log.
-        let in_log = if seat.removed_by.is_some() { InLog::Nothing } else { in_log };
+        let in_log = if admission.removed_by.is_some() { InLog::Nothing } else { in_log };
         match in_log {
             InLog::Incarnation => Belonging::Seated,
             InLog::Id => Belonging::Expected,
@@ -57,19 +57,19 @@ mod tests {
             for in_log in [InLog::Nothing, InLog::Id, InLog::Incarnation] {
                 for (admitted, may_be_needed) in [(false, false), (false, true), (true, false), (true, true)]
                 {
-                    let seat = OwnSeat { admitted, removed_by, is_reset: false };
+                    let admission = Admission { admitted, removed_by, is_reset: false };
                     let is_member = admitted && removed_by.is_none_or(|by| by <= applied);
                     let is_seated = is_member || (in_log == InLog::Incarnation && removed_by.is_none());
                     let is_named = is_member || (in_log != InLog::Nothing && removed_by.is_none());
                     let is_outside = !is_named && !may_be_needed;
 
-                    let found = Belonging::of(&seat, applied, in_log, may_be_needed);
+                    let found = Belonging::of(&admission, applied, in_log, may_be_needed);
                     let bounds =
                         [Belonging::Member, Belonging::Seated, Belonging::Expected, Belonging::Needed];
                     assert_eq!(
                         bounds.map(|bound| found >= bound),
                         [is_member, is_seated, is_named, !is_outside],
-                        "{seat:?}, {in_log:?}, {may_be_needed}"
+                        "{admission:?}, {in_log:?}, {may_be_needed}"
                     );
                 }
             }

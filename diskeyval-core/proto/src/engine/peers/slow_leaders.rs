@@ -3,28 +3,31 @@
 //!
 //! # Complaints
 //!
-//! Each voter that could replace the leader times round trips to it (`round_trips.rs`). A round trip is *slow* if it takes over four
+//! Each voter that could replace the leader times round trips to it (`measuring.rs`). A round trip is *slow* if it takes over four
 //! times as long as those to the other voters. After 20 election timeouts of slow round trips, the voter sends *complaints* to all
 //! members, with one of three urgencies. From the lowest to the highest:
 //!
-//! - `Patient`: the voter is backing off, because it has seen a leader replaced within the last hour. A loaded leader always looks
-//!   worse than idle followers, so without a back-off, leadership would move for ever.
-//! - `Due`: the leader should be replaced.
+//! - `BackingOff`: the leader is slow, but may stay for now, since another one was replaced within the last hour. A loaded leader
+//!   always looks worse than idle followers, so without a back-off, leadership would move for ever.
+//! - `Replace`: the leader should be replaced.
 //! - `CallsFail`: reads or writes of the voter's application fail, too. No excuse counts then.
 //!
 //! # Replacing the leader
 //!
-//! A leader is replaced when a majority of all voters complain with at least `Due`, unless the leader has an *excuse*, such as a
+//! A leader is replaced when a majority of all voters complain with at least `Replace`, unless the leader has an *excuse*, such as a
 //! snapshot that it is sending (`excuses.rs`). That takes two steps on each node:
 //!
-//! | Node       | First step                     | Second step, if the term has not ended                                  |
-//! |------------|--------------------------------|-------------------------------------------------------------------------|
-//! | the leader | tries a leadership transfer    | steps down                                                              |
-//! | a follower | waits for the leader to do so  | closes its link to the leader, whose queued messages keep it a follower |
+//! | Node       | First step                  | Second step, if the term has not ended |
+//! |------------|-----------------------------|----------------------------------------|
+//! | the leader | tries a leadership transfer | steps down                             |
+//! | a follower | waits for that transfer     | closes its link to the leader          |
+//!
+//! Closing the link drops the messages that are queued on it. They would keep resetting the follower's election timer.
 //!
 //! No rule of safety depends on any of this: a leader may step down, and a link may break, at any time.
 
 mod excuses;
+mod measuring;
 mod round_trips;
 mod snapshot_transfers;
 
@@ -36,16 +39,13 @@ use core::time::Duration;
 use crate::engine::parts::{Facts, Parts};
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
-use crate::transport::{Complaint, Service, Urgency};
+use crate::transport::{Complaint, Urgency};
 use crate::types::{Configuration, Instant, NodeId, Term};
-use round_trips::{QUIET_PERIOD, RoundTrips};
+use round_trips::{BACK_OFF_PERIOD, RoundTrips};
 use snapshot_transfers::SnapshotTransfers;
 
 /// Election timeouts that a new leader has to bring its followers up to date, before they time it.
 const GRACE_TIMEOUTS: u32 = 10;
-
-/// Election timeouts after which a node that could not replace the leader checks again whether it could.
-const RECHECK_TIMEOUTS: u32 = 10;
 
 /// Election timeouts between two closings of the link to a slow leader.
 const RECONNECT_TIMEOUTS: u32 = 10;
@@ -97,12 +97,6 @@ struct ReceivedComplaint {
 }
 
 impl SlowLeaders {
-    /// Returns when [`measure_round_trips`](Self::measure_round_trips) is due.
-    #[inline]
-    pub(in crate::engine) fn deadline(&self) -> Option<Instant> {
-        self.next_measurement_at
-    }
-
     /// Begins to judge the leader of a new term. If the same node is elected again, its round trips are kept.
     #[cold]
     pub(in crate::engine) fn on_leader_known(&mut self, node: &mut Parts<'_>) {
@@ -119,12 +113,13 @@ impl SlowLeaders {
         self.replacement = Replacement::NotBegun;
         self.complaints.clear();
         if has_changed {
+            // What was measured and reported under the previous leader says nothing about this one.
             self.round_trips.forget_leader();
             self.round_trips.forget_snapshot_transfer();
             self.severe_complaint_until = Instant::ZERO;
             if was_being_replaced && let Some(previous_leader) = previous_leader {
-                // Otherwise its priority could bring the slow leader back at once.
-                node.raft.ignore_priority_until(&previous_leader, node.now + QUIET_PERIOD);
+                // Leadership moves to the voter with the highest priority, which could be the slow one again.
+                node.raft.ignore_priority_until(&previous_leader, node.now + BACK_OFF_PERIOD);
                 self.round_trips.back_off(node.now);
             }
         }
@@ -138,74 +133,6 @@ impl SlowLeaders {
     fn leader_of(&self, term: Term) -> Option<NodeId> {
         let (known_term, leader) = self.leader.as_ref()?;
         (*known_term == term).then(|| leader.clone())
-    }
-
-    /// Forgets the round trips to a peer whose link has closed or was replaced.
-    pub(in crate::engine) fn link_down(&mut self, peer: &NodeId) {
-        self.round_trips.link_down(peer);
-    }
-
-    /// Ends the round trip to a peer that has answered an echo request.
-    pub(in crate::engine) fn on_echo(&mut self, from: &NodeId, now: Instant) {
-        self.round_trips.end(from, now);
-    }
-
-    /// Follower only: judges the last round trips, begins the next ones, and
-    /// complains if the leader is slow.
-    #[cold]
-    pub(in crate::engine) fn measure_round_trips(&mut self, node: &mut Parts<'_>) {
-        let is_receiving_snapshot = node.snapshots.received_bytes().is_some();
-        if is_receiving_snapshot {
-            // The leader's notice of this snapshot may be queued after the snapshot itself.
-            self.on_snapshot_transfer_progress(node);
-        }
-        let now = node.now;
-        let timeout = node.settings.election_timeout;
-        let own_id = &node.own.id;
-        let Some(leader) = self.leader_of(node.raft.term()) else {
-            self.next_measurement_at = None;
-            return;
-        };
-
-        // Measure only if this node could lead, and the others form a majority without the leader.
-        let configuration = node.raft.configuration();
-        let could_lead =
-            configuration.is_admitted_voter(own_id, node.own.incarnation) && !node.raft.is_disk_full(own_id);
-        let has_majority_without_leader = configuration.is_majority(|id| *id != leader);
-        if !could_lead || !has_majority_without_leader {
-            self.round_trips.forget_leader();
-            self.next_measurement_at = Some(now + timeout * RECHECK_TIMEOUTS);
-            return;
-        }
-
-        let metrics = &node.requests.metrics;
-        let failed_calls = node.requests.overloads + metrics.proposal_timeouts + metrics.read_barriers_failed;
-        self.round_trips.record_failed_calls(failed_calls, now, timeout);
-        let verdict = self.round_trips.judge(own_id, &leader, configuration, now, timeout);
-
-        self.send_echo_requests(node, &leader);
-        self.next_measurement_at = Some(now + self.round_trips.time_to_next_measurement(now, timeout));
-
-        if let Some((round_trip_ms, urgency)) = verdict {
-            let complaint = Complaint { term: node.raft.term(), round_trip_ms, urgency };
-            node.transport.send_to_all(|| Service::Complaint(complaint));
-            self.on_complaint(node, own_id, complaint);
-        }
-    }
-
-    /// Begins a round trip to the leader. If the leader may be slow, also times the other voters, to compare.
-    fn send_echo_requests(&mut self, node: &mut Parts<'_>, leader: &NodeId) {
-        let times_all_voters = self.round_trips.suspects_leader();
-        for voter in node.raft.configuration().names() {
-            let is_timed = voter == leader || (times_all_voters && *voter != node.own.id);
-            if !is_timed || self.round_trips.awaits_echo(voter) {
-                continue;
-            }
-            let was_sent = node.transport.send_service(voter, Service::EchoRequest, &[]);
-            if was_sent {
-                self.round_trips.begin(voter, node.now);
-            }
-        }
     }
 
     /// Records the complaint of a member (only voters send one), and takes the next step of replacing the leader if it has to yield.
@@ -224,15 +151,17 @@ impl SlowLeaders {
         let received = ReceivedComplaint { complaint, received_at: node.now };
         self.store_complaint(from, received, node.settings.election_timeout);
 
-        // The status names a slow leader even while the voters are `Patient`.
-        let is_slow = self.majority_complains(configuration, Urgency::Patient);
+        // The status names a slow leader even while the voters are backing off.
+        let is_slow = self.majority_complains(configuration, Urgency::BackingOff);
         if !is_slow || self.has_excuse(node, &leader) {
             return;
         }
         self.last_slow_leader = Some((leader.clone(), received));
 
         // A learner takes no step, since the leader may be slow from sending it a snapshot.
-        if !self.leaves_replacement_to_voters(node) && self.majority_complains(configuration, Urgency::Due) {
+        if !self.leaves_replacement_to_voters(node)
+            && self.majority_complains(configuration, Urgency::Replace)
+        {
             self.replace_leader(node, &leader, complaint);
         }
     }
@@ -274,10 +203,10 @@ impl SlowLeaders {
         if self.replacement == Replacement::NotBegun {
             node.report_decision(format!("gives up its leadership: {}", describe(complaint)));
             let complaining_voters: Vec<&NodeId> = self.complaints.keys().collect();
-            node.raft.yield_to(&complaining_voters);
+            node.raft.transfer_leadership_to_best_of(&complaining_voters);
             self.replacement = Replacement::Begun { next_step_at: node.now + node.settings.election_timeout };
         } else {
-            node.raft.step_aside();
+            node.raft.step_down_and_abstain();
         }
     }
 
@@ -294,7 +223,7 @@ impl SlowLeaders {
     }
 
     /// Returns the member that is too slow to lead, or recently was, and a description for the status.
-    pub(in crate::engine) fn trouble(&self, node: Facts<'_>) -> Option<(NodeId, String)> {
+    pub(in crate::engine) fn describe_for_status(&self, node: Facts<'_>) -> Option<(NodeId, String)> {
         let (slow, ReceivedComplaint { complaint, received_at }) = self.last_slow_leader.as_ref()?;
         let (what, max_age) = if complaint.term == node.raft.term() {
             ("is a slow leader", node.settings.election_timeout * COMPLAINT_TIMEOUTS)

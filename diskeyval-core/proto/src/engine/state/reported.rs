@@ -9,7 +9,7 @@ pub(in crate::engine) struct Reported {
     /// The program wants events about changes.
     pub(in crate::engine) listening: bool,
     /// There were changes without events. The program still has to get a `Resync` instead.
-    pub(in crate::engine) resync_pending: bool,
+    pub(in crate::engine) is_resync_due: bool,
     /// The program has been notified that this node is not admitted.
     pub(in crate::engine) not_admitted: bool,
     /// The leader and the term of the last `Event::Leader`.
@@ -42,7 +42,7 @@ impl Reported {
     /// Returns one `Resync` instead of all unreported changes. The caller has checked that the state is
     /// complete.
     pub(in crate::engine) fn resync(&mut self, applied: Index) -> Option<Event> {
-        let is_due = core::mem::take(&mut self.resync_pending) && self.listening;
+        let is_due = core::mem::take(&mut self.is_resync_due) && self.listening;
         if !is_due {
             return None;
         }

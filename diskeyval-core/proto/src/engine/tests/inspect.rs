@@ -30,12 +30,12 @@ fn a_removed_node_reports_that_it_is_admitted_again() {
     let settings = Config::new("n1").expect("a good name").persist("its disk").validate();
     let mut node = Node::start(settings.expect("a good configuration"), Folder::default(), 1);
     assert_eq!(node.events.iter().filter(|event| **event == Event::Admitted).count(), 1);
-    node.engine.seat.removed_by = Some(Index(1));
+    node.engine.admission.removed_by = Some(Index(1));
     let address = Address::new("n1", 1).expect("a good address");
     let node_id = node.engine.own.id.clone();
     node.ask(Request::ChangeMembers { change: MemberChange::UpdateAddress { node: node_id, address } });
     assert_eq!(node.events.iter().filter(|event| **event == Event::Admitted).count(), 2);
-    assert_eq!(node.engine.seat.removed_by, None);
+    assert_eq!(node.engine.admission.removed_by, None);
 }
 
 /// The simulator expects that a leader reports the commit index to its followers.

@@ -109,7 +109,7 @@ impl Engine {
                 self.requests.answer(asker, Answer::Discovered);
             }
             Request::OwnAddress(address) => {
-                if let Some(replicas) = self.transport.replicas_mut() {
+                if let Some(replicas) = self.transport.discovery_mut() {
                     if let Some(address) = &address {
                         self.own.description.address = alloc::format!("{address}");
                     }

@@ -55,7 +55,7 @@ impl Engine {
             // this node are no changes for the program.
             let is_replayed = index <= self.raft.last_restored();
             let is_silent = is_replayed || !self.serves_its_state();
-            self.reported.resync_pending |= is_replayed || (is_silent && payload.is_write());
+            self.reported.is_resync_due |= is_replayed || (is_silent && payload.is_write());
             if let Payload::Write(write) = &mut payload
                 && !self.raft.is_leader()
                 && is(Mutant::FollowersKeepNoAnswers)
@@ -76,7 +76,7 @@ impl Engine {
                     if owner.node == self.own.id && owner.boot == self.own.boot {
                         self.requests.session_opened(id);
                     } else if owner.node == self.own.id && id.is_some() {
-                        if self.seat.admitted {
+                        if self.admission.admitted {
                             self.requests.session_replaced();
                         } else {
                             self.requests.session_ended();
@@ -137,7 +137,7 @@ impl Engine {
     /// everything that an earlier run has stored.
     pub(in crate::engine) fn report_resync(&mut self) {
         let applied = self.state.kv.applied();
-        if self.reported.resync_pending && self.serves_its_state() && applied >= self.raft.last_restored() {
+        if self.reported.is_resync_due && self.serves_its_state() && applied >= self.raft.last_restored() {
             self.effects.extend(self.reported.resync(applied).map(Effect::Event));
         }
     }
@@ -165,19 +165,19 @@ impl Engine {
         }
         self.snapshots.on_members_applied(&self.own.id, &self.raft, &self.state.kv);
         let is_named = members.admits(&self.own.id, self.own.incarnation);
-        if self.seat.admitted && !is_named {
+        if self.admission.admitted && !is_named {
             if members.has_replaced(&self.own.id, self.own.incarnation) {
                 self.raft.fail(Fault::Superseded);
             }
             // A later entry may add the node again. If none does, the other members will report the
             // removal.
-            self.seat.admitted = false;
+            self.admission.admitted = false;
             if members.member(&self.own.id).is_none() && self.observer.uplink().is_none() {
                 self.requests.session_ended();
             }
         }
         if is_named {
-            let is_newly_admitted = self.seat.admit(self.state.kv.applied());
+            let is_newly_admitted = self.admission.admit(self.state.kv.applied());
             if is_newly_admitted {
                 self.effects.push_back(Effect::Event(Event::Admitted));
             }

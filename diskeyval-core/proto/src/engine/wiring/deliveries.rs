@@ -32,11 +32,11 @@ impl Engine {
             | Delivery::Removed { by_provisional: true, .. }
                 if self.raft.has_living_leader() => {}
             // A node that was never admitted cannot have lost its seat.
-            Delivery::Superseded { .. } if self.seat.admitted => self.raft.fail(Fault::Superseded),
+            Delivery::Superseded { .. } if self.admission.admitted => self.raft.fail(Fault::Superseded),
             Delivery::Superseded { .. } => {}
-            Delivery::Removed { .. } if self.seat.removed_by.is_some() => {}
+            Delivery::Removed { .. } if self.admission.removed_by.is_some() => {}
             Delivery::Removed { by, .. } => {
-                self.seat.removed_by = Some(by);
+                self.admission.removed_by = Some(by);
                 // With discovery, the leader admits the node again.
                 if self.autopilot.discovery.is_none() && !self.is_handing_over() {
                     self.effects.push_back(Effect::Event(Event::Removed));

@@ -1,4 +1,4 @@
-//! How a node starts, stops and halts, and how it exchanges disk operations with its driver.
+//! How a node starts, stops and halts.
 //!
 //! The process of a node goes through these [phases](Phase):
 //!
@@ -28,9 +28,9 @@ use crate::engine::autopilot::Autopilot;
 use crate::engine::clients::Clients;
 use crate::engine::disk::Disk;
 use crate::engine::disk::damaged::NextIncarnation;
-use crate::engine::disk::opening::{Opener, origin};
+use crate::engine::disk::opening::{Opener, new_storage_identity};
 use crate::engine::observer::Feeds;
-use crate::engine::own::{EngineSettings, Own, OwnSeat, Phase};
+use crate::engine::own::{Admission, EngineSettings, Own, Phase};
 use crate::engine::parts::parts;
 use crate::engine::peers::announced::Announced;
 use crate::engine::state::State;
@@ -38,7 +38,8 @@ use crate::engine::state::applying::Applying;
 use crate::engine::state::reported::Reported;
 use crate::engine::wiring::recovery::Recovery;
 use crate::fleet::handover::Departure;
-use crate::io::{Answer, DiskDone, DiskError, Effect, Event};
+use crate::io::{Answer, Effect};
+use crate::kv::Machine;
 use crate::prng::{Prng, Seed};
 use crate::raft::Raft;
 use crate::requests::{AdminRequests, PendingRequests};
@@ -46,7 +47,7 @@ use crate::snapshot::Snapshots;
 use crate::store::Opening;
 use crate::transport::Transport;
 use crate::types::{
-    Asker, CloseReason, Doubt, Error, Fault, Incarnation, Instant, OpId, Refusal, Settings, StorageFault,
+    Asker, CloseReason, Doubt, Error, Fault, Incarnation, Instant, Refusal, Settings, StorageFault,
     StorageKind,
 };
 
@@ -70,7 +71,7 @@ impl Engine {
         if settings.storage == StorageKind::Disk {
             engine.transport.set_not_ready(CloseReason::Starting);
             // What the store writes into a new directory, and expects in an existing one.
-            let identity = origin(&settings, incarnation, &mut prng);
+            let identity = new_storage_identity(&settings, incarnation, &mut prng);
             // With discovery, the node may never become a member, so its log may stay empty. Little space is preallocated then.
             let opening = Opening::new(identity).may_stay_empty(settings.discovery.is_some());
             // If the directory is damaged, a reset needs these to start the node again with new data.
@@ -103,7 +104,7 @@ impl Engine {
             admin: AdminRequests::default(),
             clients: Clients::default(),
             recovery: Recovery::default(),
-            seat: OwnSeat::default(),
+            admission: Admission::default(),
             reported: Reported::default(),
             announced: Announced::default(),
             disk: Disk::default(),
@@ -122,7 +123,7 @@ impl Engine {
         debug_assert!(self.phase.leads_to(&next), "no node goes from {:?} to {next:?}", self.phase);
         // With discovery, the node tells others that it is ending, so that no leader admits it.
         if next.is_ending()
-            && let Some(discovery) = self.transport.replicas_mut()
+            && let Some(discovery) = self.transport.discovery_mut()
         {
             discovery.placement.is_ending = true;
         }
@@ -138,17 +139,15 @@ impl Engine {
         self.disk.records_at_open.get_or_insert_with(|| self.raft.durable_records());
     }
 
-    /// Passes the stored log to Raft, if the opening has completed.
-    ///
-    /// A crashed run may have left its last write only in the cache of the operating system. So the opening completes only after the
-    /// store has written the end of the log again.
-    fn continue_opening(&mut self) {
+    /// Passes the stored log to Raft, if the directory has been read and verified. Called after each disk operation of `Opening`.
+    pub(super) fn continue_opening(&mut self) {
         let Phase::Opening(opener) = &mut self.phase else { return };
-        let log_base = opener.base();
-        match self.raft.open(&mut opener.opening, log_base) {
-            // More disk operations have to complete first.
+        let end_of_snapshot = opener.base();
+        match self.raft.open(&mut opener.opening, end_of_snapshot) {
+            // More disk operations have to complete first. The last one writes the end of the log again, since a crashed run may have
+            // left it only in the cache of the operating system.
             None => {}
-            Some(Ok(recalled)) => self.finish_opening(recalled.incarnation, recalled.is_reset),
+            Some(Ok(stored)) => self.finish_opening(stored.incarnation, stored.is_reset),
             // The files hold a log that no run can have written.
             Some(Err(why)) => {
                 let fault = opener.opening.log_is_wrong(&why);
@@ -167,31 +166,40 @@ impl Engine {
         if let Phase::Opening(opener) = previous
             && let Some(snapshot) = opener.snapshot
         {
-            self.state.kv = snapshot.machine;
-            // Keys expire by a replicated time, which goes on from that of the snapshot.
-            self.state.clock.follow(&self.raft, &self.state.kv);
-            // The program has had no change events for the keys in the snapshot.
-            self.reported.resync_pending = true;
+            self.restore_keys(snapshot.machine);
         }
-        // Each part of the node now takes over what was stored.
         self.own.incarnation = incarnation;
         // A node that was reset may have belonged to a cluster before, so it must not bootstrap one.
-        self.seat.is_reset = is_reset;
+        self.admission.is_reset = is_reset;
         self.snapshots.resume_after_opening(&self.raft, &self.state.kv);
-        // This comes before `set_ready`: the first handshake must already contain the cluster id.
-        self.set_cluster_and_version();
-        self.transport.set_ready(incarnation);
-        // Discovery also tries the addresses that the log names, beside those from DNS.
-        if let Some(discovery) = self.transport.replicas_mut() {
-            discovery.set_addresses_from_log(self.raft.addresses_in_log().cloned().collect(), self.now);
-        }
-        // The members in the snapshot count as applied.
+        self.accept_connections(incarnation);
+        // The members in the snapshot count as applied: they tell whether this node is admitted.
         self.on_members_applied();
         self.start_timers();
     }
 
+    /// Takes over the state machine from the stored snapshot.
+    fn restore_keys(&mut self, kv: Machine) {
+        self.state.kv = kv;
+        // Keys expire by a replicated time, which goes on from that of the snapshot.
+        self.state.clock.follow(&self.raft, &self.state.kv);
+        // The program has had no change events for these keys, so it is told to read them again.
+        self.reported.is_resync_due = true;
+    }
+
+    /// Lets the transport connect to other nodes, under the stored identity.
+    fn accept_connections(&mut self, incarnation: Incarnation) {
+        // The first handshake must already contain the cluster id.
+        self.set_cluster_and_version();
+        self.transport.set_ready(incarnation);
+        // Discovery also tries the addresses that the log names, beside those from DNS.
+        if let Some(discovery) = self.transport.discovery_mut() {
+            discovery.set_addresses_from_log(self.raft.addresses_in_log().cloned().collect(), self.now);
+        }
+    }
+
     /// Handles a directory that cannot be opened. With damaged files, the node waits for a reset. Any other fault halts it.
-    fn on_opening_fault(&mut self, fault: StorageFault) {
+    pub(super) fn on_opening_fault(&mut self, fault: StorageFault) {
         let Phase::Opening(opener) = &self.phase else { return };
         if let Some(stored) = opener.opening.incarnation() {
             self.own.incarnation = stored;
@@ -201,79 +209,6 @@ impl Engine {
                 self.enter_damaged_state(damage, opener.opening.cluster(), opener.next_incarnation.clone());
             }
             fault => self.halt(Fault::Storage(fault)),
-        }
-    }
-}
-
-// Disk operations. The driver performs them, and passes their results back as inputs.
-impl Engine {
-    /// Turns the pending disk operations into effects, if this node has a disk. They include those that repair corruption.
-    #[inline]
-    pub(in crate::engine) fn take_disk_ops(&mut self) {
-        if self.settings.storage == StorageKind::Disk {
-            self.take_ops_of_phase();
-        }
-    }
-
-    /// Takes the operations of the part that uses the disk in this phase. An open store first begins to repair any corruption that it
-    /// has found.
-    #[inline(never)]
-    fn take_ops_of_phase(&mut self) {
-        let ops = match &mut self.phase {
-            Phase::Opening(opener) => opener.opening.take_ops(),
-            Phase::Damaged(..) => {
-                let Some(recoverer) = &mut self.recovery.recoverer else { return };
-                recoverer.take_ops()
-            }
-            Phase::Serving
-            | Phase::HandingOver(_)
-            | Phase::Stopping { .. }
-            | Phase::Stopped
-            | Phase::Halted(_) => {
-                self.repair_corruption();
-                self.raft.store_mut().take_ops()
-            }
-        };
-        if let Some((last_op, _)) = ops.last() {
-            self.disk.next_op = last_op.0 + 1;
-        }
-        self.disk.times.requested(&ops, self.now);
-        self.effects.extend(ops.into_iter().map(|(op, what)| Effect::Disk { op, what }));
-    }
-
-    /// Passes the result of a disk operation to the store, or to the opener while the node starts. In the phase `Damaged`, the caller
-    /// uses `disk_done_while_damaged` instead.
-    pub(in crate::engine) fn disk_done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) {
-        self.disk.times.done(op, self.now);
-        let Phase::Opening(opener) = &mut self.phase else {
-            if let Some(waited) = self.raft.store_mut().done(op, result) {
-                // A slow disk lengthens the adaptive election timeout.
-                self.raft.record_disk_delay(waited);
-            }
-            return;
-        };
-        match opener.done(op, result) {
-            Ok(()) => {
-                self.report_reset_if_any();
-                self.continue_opening();
-            }
-            Err(fault) => self.on_opening_fault(fault),
-        }
-    }
-
-    /// Reports corruption that the store has found in its files, and rewrites the log from memory if that is needed.
-    fn repair_corruption(&mut self) {
-        if let Some(corruption) = self.raft.store_mut().take_corruption() {
-            // "Rotten" as in bit rot: the file was intact when it was written.
-            self.effects.push_back(Effect::Event(Event::Rotten(corruption)));
-        }
-        if self.snapshots.is_installing() {
-            // Until the installation ends, the durable snapshot and the base of the log in memory may differ.
-            return;
-        }
-        let log_bytes = self.raft.log().bytes();
-        if self.raft.store_mut().needs_rewriting(log_bytes) {
-            self.raft.rewrite_log();
         }
     }
 }

@@ -75,7 +75,7 @@ impl Engine {
     /// Returns `true` if the program gets the state of this node: it is admitted, or an observer with a state.
     #[inline]
     pub(in crate::engine) fn serves_its_state(&self) -> bool {
-        self.seat.admitted || (self.observer.is_active() && self.state.kv.applied() > Index(0))
+        self.admission.admitted || (self.observer.is_active() && self.state.kv.applied() > Index(0))
     }
 
     /// Returns `true` until this process has applied what it had stored, or has got the keys for the first time.

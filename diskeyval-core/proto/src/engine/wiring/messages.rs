@@ -487,7 +487,7 @@ impl Engine {
     fn shorten_log(&mut self, up_to: Index) {
         let may_have_observers = self
             .transport
-            .replicas()
+            .discovery()
             .is_some_and(|replicas| replicas.targets.len() > replicas.member_addresses().count());
         if !may_have_observers {
             self.snapshots.shorten_log(up_to);
@@ -514,7 +514,7 @@ impl Engine {
         if self.admin.is_empty() {
             return;
         }
-        let is_removed = self.seat.removed_by.is_some();
+        let is_removed = self.admission.removed_by.is_some();
         self.admin.note_done(self.raft.leader(), self.state.kv.applied(), is_removed, &mut self.requests);
     }
 
@@ -577,7 +577,7 @@ impl Engine {
     /// to find the leader.
     pub(in crate::engine) fn introduce_to(&mut self, peer: &NodeId) {
         if let Some(members) = self.state.kv.members()
-            && self.seat.admitted
+            && self.admission.admitted
         {
             self.transport.introduce(peer, members);
         }

@@ -25,7 +25,8 @@ impl Engine {
             self.raft.drop_bootstrap();
         }
         // A node that was reset may have belonged to a cluster before, and one that joins expects an existing cluster.
-        let may_bootstrap = status == BootstrapStatus::Allowed && !self.seat.is_reset && !self.settings.joins;
+        let may_bootstrap =
+            status == BootstrapStatus::Allowed && !self.admission.is_reset && !self.settings.joins;
         self.raft.allow_bootstrap(may_bootstrap);
     }
 

@@ -7,7 +7,7 @@ use alloc::boxed::Box;
 use crate::bootstrap::Bootstrap;
 use crate::engine::Engine;
 use crate::engine::disk::damaged::{NextIncarnation, take_reset_permission};
-use crate::engine::disk::opening::{Opener, origin};
+use crate::engine::disk::opening::{Opener, new_storage_identity};
 use crate::engine::own::Phase;
 use crate::engine::parts::parts;
 use crate::io::{Effect, Event};
@@ -83,7 +83,7 @@ impl Engine {
     fn restart(&mut self, mut next_incarnation: Box<NextIncarnation>, open: fn(Origin, u64) -> Opening) {
         let NextIncarnation { settings, prng } = &mut *next_incarnation;
         let incarnation = Incarnation::new(prng.next_u128(), settings.level());
-        let origin = origin(settings, incarnation, prng);
+        let origin = new_storage_identity(settings, incarnation, prng);
         self.own.boot = prng.next_u128();
         self.own.incarnation = incarnation;
         self.raft = Raft::new(settings, incarnation, prng.fork());
@@ -92,7 +92,7 @@ impl Engine {
         self.snapshots = Snapshots::new(settings);
         self.snapshots.wake(self.now);
         self.reported.restart();
-        self.seat = Default::default();
+        self.admission = Default::default();
         self.announced = Default::default();
         self.revision_ages = Default::default();
         self.peer_facts = Default::default();

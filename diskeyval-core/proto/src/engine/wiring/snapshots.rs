@@ -78,7 +78,7 @@ impl Engine {
         }
         // If the session has ended but the node is a member again, it requests a new one.
         self.on_members_applied();
-        self.reported.resync_pending = true;
+        self.reported.is_resync_due = true;
         self.report_resync();
     }
 

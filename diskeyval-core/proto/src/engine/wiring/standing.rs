@@ -133,7 +133,7 @@ fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, Strin
         let trouble = status.trouble.filter(|trouble| !SlowDisks::is_trouble(trouble))?;
         Some((status.node_id.clone(), alloc::format!("{}: {trouble}", status.node_id)))
     });
-    [engine.slow_leaders.trouble(engine.facts()), engine.state.quota.trouble(), reported]
+    [engine.slow_leaders.describe_for_status(engine.facts()), engine.state.quota.trouble(), reported]
         .into_iter()
         .flatten()
         .collect()
@@ -297,10 +297,10 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
     if let Some(standing) = engine.autopilot.standing_outside(engine.facts(), &engine.observer) {
         return standing;
     }
-    if engine.seat.removed_by.is_some() && !engine.is_member() {
+    if engine.admission.removed_by.is_some() && !engine.is_member() {
         return Standing::Removed(REMOVED.into());
     }
-    if engine.seat.admitted {
+    if engine.admission.admitted {
         return as_member(engine);
     }
     if let Configuration::Seats(_, members) = engine.raft.configuration()
@@ -320,7 +320,7 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
     if engine.settings.joins {
         return Standing::Waiting(NOT_A_MEMBER.into());
     }
-    if engine.seat.is_reset {
+    if engine.admission.is_reset {
         return Standing::Waiting(RESET.into());
     }
     match engine.bootstrap.check(engine.now, engine.transport.peers()) {
@@ -411,7 +411,7 @@ impl Engine {
     /// Reports once that a cluster with fixed members does not admit this node.
     #[inline]
     pub(in crate::engine) fn report_not_admitted(&mut self) {
-        if self.seat.admitted
+        if self.admission.admitted
             || self.reported.not_admitted
             || self.autopilot.discovery.is_some()
             || !is_refused_admission(self)

@@ -31,7 +31,7 @@ const BACK_OFF_FACTOR: u32 = 4;
 const MAX_BACK_OFFS: u32 = 6;
 
 /// The time without a complaint after which the base window applies again.
-pub(super) const QUIET_PERIOD: Duration = Duration::from_secs(3600);
+pub(super) const BACK_OFF_PERIOD: Duration = Duration::from_secs(3600);
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct RoundTrips {
@@ -135,7 +135,7 @@ impl RoundTrips {
 
     /// Records the time of a complaint. The first one after a quiet period restores the base window.
     fn record_complaint(&mut self, now: Instant) {
-        if now.since(self.complained_at) >= QUIET_PERIOD {
+        if now.since(self.complained_at) >= BACK_OFF_PERIOD {
             self.back_offs = 0;
         }
         self.complained_at = now;
@@ -216,9 +216,9 @@ impl RoundTrips {
         }
         self.record_complaint(now);
         let urgency = if self.slow_for < window {
-            Urgency::Patient
+            Urgency::BackingOff
         } else if self.failing_for < base_window {
-            Urgency::Due
+            Urgency::Replace
         } else {
             Urgency::CallsFail
         };
@@ -250,7 +250,10 @@ mod tests {
     #[test]
     fn only_a_large_and_lasting_gap_is_a_reason_to_complain() {
         let after = |rounds, times| run(&mut RoundTrips::default(), rounds, times);
-        assert_eq!([after(20, [20, 4]), after(20, [300, 4])], [Some(Urgency::Due), Some(Urgency::CallsFail)]);
+        assert_eq!(
+            [after(20, [20, 4]), after(20, [300, 4])],
+            [Some(Urgency::Replace), Some(Urgency::CallsFail)]
+        );
         assert_eq!(
             [after(19, [300, 1]), after(99, [19, 1]), after(99, [300, 75]), after(99, [1, 300])],
             [None; 4]
@@ -262,7 +265,7 @@ mod tests {
         // `every` is the number of rounds from one failed call to the next.
         let first_urgent_round = |has_transfer, every: u64| {
             let mut trips = RoundTrips::default();
-            trips.record_snapshot_transfer(Instant::ZERO, QUIET_PERIOD * u32::from(has_transfer));
+            trips.record_snapshot_transfer(Instant::ZERO, BACK_OFF_PERIOD * u32::from(has_transfer));
             (1..1000).find(|round| {
                 trips.record_failed_calls(round / every, trips.judged_at, TIMEOUT);
                 run(&mut trips, 1, [900, 1]) == Some(Urgency::CallsFail)
@@ -280,7 +283,7 @@ mod tests {
         let mut trips = RoundTrips::default();
         assert_eq!(run(&mut trips, 30, [900, 1]), Some(Urgency::CallsFail));
         let first_urgent_round = (1..1000).find(|round| {
-            trips.record_snapshot_transfer(trips.judged_at, QUIET_PERIOD);
+            trips.record_snapshot_transfer(trips.judged_at, BACK_OFF_PERIOD);
             trips.record_failed_calls(*round, trips.judged_at, TIMEOUT);
             run(&mut trips, 1, [900, 1]) == Some(Urgency::CallsFail)
         });
@@ -288,14 +291,14 @@ mod tests {
     }
 
     #[test]
-    fn a_change_makes_a_voter_patient_until_a_quiet_hour_has_passed() {
+    fn a_change_makes_a_voter_back_off_until_a_quiet_hour_has_passed() {
         let mut trips = RoundTrips::default();
         trips.back_off(Instant::ZERO);
         assert_eq!(
             [79, 1].map(|rounds| run(&mut trips, rounds, [50, 1])),
-            [Some(Urgency::Patient), Some(Urgency::Due)]
+            [Some(Urgency::BackingOff), Some(Urgency::Replace)]
         );
-        for (quiet, urgency) in [(11_000, Urgency::Patient), (12_000, Urgency::Due)] {
+        for (quiet, urgency) in [(11_000, Urgency::BackingOff), (12_000, Urgency::Replace)] {
             assert_eq!([run(&mut trips, quiet, [1, 1]), run(&mut trips, 21, [50, 1])], [None, Some(urgency)]);
         }
     }
