@@ -440,6 +440,7 @@ mutants! {
     MinorityWaitsForHalf, "minority-waits-for-half", "A6", "Temporary voters that a majority needs wait for half of a long handover.";
     MajorityHurries, "majority-hurries", "A5", "A temporary voter is overdue after 5 s, although a majority stays.";
     LastVotersAreOverdue, "last-voters-are-overdue", "A5", "The last temporary voters are overdue before their deadline, so one successor replaces all.";
+    RetryRepeatsEntries, "retry-repeats-entries", "V22", "A follower with a slow disk is sent the same entries in each election timeout.";
 }
 
 #[cfg(feature = "mutants")]

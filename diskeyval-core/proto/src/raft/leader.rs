@@ -173,7 +173,7 @@ impl Leader {
             self.last_progress_at = common.now;
         }
         self.comparison.on_heartbeat(common.checkpoints.latest(), &common.id);
-        self.retry_overdue_appends(common);
+        self.probe_overdue_followers(common);
         let round = self.heartbeat_round(common);
         self.send_heartbeats(common, round);
         self.permit_damaged_members_to_reset(common);

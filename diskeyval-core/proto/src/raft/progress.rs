@@ -193,17 +193,32 @@ impl Progress {
         first.filter(|sent| sent.at <= overdue_cutoff).map(|sent| sent.round)
     }
 
-    /// Sends an overdue append again if the follower has received it without effect: it did not accept this
-    /// leader yet (see `Common::accepts_from`), or its disk was full.
-    pub(crate) fn retry_overdue(&mut self, overdue_cutoff: Instant) {
-        if self.round_before_overdue_append(overdue_cutoff).is_some_and(|round| self.confirmed_round > round)
-        {
-            let next = match self.replication {
-                Replication::Probe { next, .. } => next,
-                _ => self.matched.next(),
-            };
-            self.replication = Replication::Probe { next, asked: None };
+    /// Returns the last entry that was sent, if an overdue append is known to have arrived (`overdue_appends.rs`).
+    pub(super) fn last_sent_if_overdue(&self, overdue_cutoff: Instant) -> Option<Index> {
+        if self.confirmed_round <= self.round_before_overdue_append(overdue_cutoff)? {
+            return None;
         }
+        match &self.replication {
+            Replication::Probe { asked, .. } => asked.map(|asked| asked.last),
+            Replication::Stream { next, .. } => Some(Index(next.0 - 1)),
+            Replication::Snapshot { .. } => None,
+        }
+    }
+
+    /// Records that an empty append after `prev` is sent. No entries follow until the follower acknowledges `prev`, or rejects it.
+    pub(super) fn await_empty_probe(&mut self, prev: Index, now: Instant) {
+        let asked = InFlight { sent: self.sent(now), last: prev, bytes: 0 };
+        self.replication = Replication::Probe { next: prev.next(), asked: Some(asked) };
+        debug_assert!(self.is_next_after_matched(), "no probe goes below the match index");
+    }
+
+    /// Forgets the unanswered appends, so that the first of them is sent again.
+    pub(super) fn probe_again(&mut self) {
+        let next = match self.replication {
+            Replication::Probe { next, .. } => next,
+            _ => self.matched.next(),
+        };
+        self.replication = Replication::Probe { next, asked: None };
     }
 
     /// Handles a rejection of `probed`. `next_probe` is the next candidate for the last common entry. Returns
@@ -257,8 +272,11 @@ mod tests {
         progress.replication = Replication::Probe { next: Index(8), asked: Some(asked) };
         progress.on_appended(Index(9), Index(0), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Probe { next: Index(10), asked: Some(_) }));
+        assert_eq!(progress.last_sent_if_overdue(Instant::ZERO), None, "it may be on its way");
         progress.confirmed_round = 2;
-        progress.retry_overdue(Instant::ZERO);
+        assert_eq!(progress.last_sent_if_overdue(Instant::ZERO), Some(Index(20)));
+        progress.await_empty_probe(Index(20), Instant::ZERO);
+        assert!(progress.on_conflict(Index(20), Index(9)));
         assert!(matches!(progress.replication, Replication::Probe { next: Index(10), asked: None }));
         progress.replication = Replication::Probe { next: Index(10), asked: Some(asked) };
         progress.on_appended(Index(20), Index(0), Instant::ZERO);

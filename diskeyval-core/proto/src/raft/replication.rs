@@ -15,11 +15,9 @@ impl Leader {
     /// Sends each linked follower the entries that it lacks, as far as its window and pacing allow, and then
     /// the commit index.
     pub(super) fn replicate(&mut self, common: &mut Common) {
-        let configuration = common.configuration().entry();
-        let cluster = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
         let last = common.log.last().index;
         self.pacing.due_at = None;
-        let header = AppendHeader { term: common.term, log: cluster, configuration, commit: common.commit };
+        let header = append_header(common);
         for (peer, follower) in self.followers.iter_mut().filter(|(_, follower)| follower.linked) {
             let progress = &mut follower.progress;
             if progress.was_sent_up_to(last) {
@@ -47,6 +45,14 @@ impl Leader {
         }
         self.send_commit_messages(common, &header);
     }
+}
+
+/// Returns what all appends of this turn have in common.
+#[inline(always)]
+pub(super) fn append_header(common: &Common) -> AppendHeader {
+    let configuration = common.configuration().entry();
+    let cluster = common.log.genesis().map_or(ClusterId(0), |genesis| genesis.cluster);
+    AppendHeader { term: common.term, log: cluster, configuration, commit: common.commit }
 }
 
 /// Returns the next append message for a follower, if one may be sent now, and the number of its entries.

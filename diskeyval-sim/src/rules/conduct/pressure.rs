@@ -1,9 +1,10 @@
 //! V19, V22 and M4: a turn copies little, a new replica is sent little more than the data, and a node sends one state at a time.
 
 use core::hash::{Hash, Hasher};
+use std::collections::BTreeSet;
 
 use diskeyval_core::inspect::{Claim, Word};
-use diskeyval_core::{Index, Limits, Record, RoleName};
+use diskeyval_core::{Index, Limits, Record, RoleName, Term};
 
 use super::Checked;
 use crate::trace::notes::name;
@@ -20,6 +21,8 @@ pub(crate) struct Pressure {
     nodes: Vec<Node>,
     /// The bytes of all entries that leaders have appended.
     written: usize,
+    /// The terms in which a node has led.
+    led_terms: BTreeSet<Term>,
 }
 
 #[derive(Clone, Default)]
@@ -75,7 +78,13 @@ impl Pressure {
             let size =
                 |record: &Record| if let Record::Entry { bytes, .. } = record { bytes.len() } else { 0 };
             self.written += turn.records.iter().map(size).sum::<usize>();
+            self.led_terms.insert(turn.vitals.term);
         }
+    }
+
+    /// Returns how many terms after `term` have had a leader.
+    pub(crate) fn leaders_after(&self, term: u64) -> u64 {
+        self.led_terms.range(Term(term + 1)..).count() as u64
     }
 
     /// Checks what a new replica was sent. In each term, that may be a `state`, and a log of the same size or of one `window`.

@@ -22,8 +22,11 @@ const BURST: (u32, u32) = (30, 6);
 /// The keys of a state whose copy takes minutes on a narrow uplink.
 const LARGE_STATE: u32 = 500;
 
-/// The most terms that a steady shortage of all machines may cost.
-const TERMS: u64 = 3;
+/// The most leaders that a steady shortage of all machines may cost: each voter may need one long delay to learn patience.
+const LOST_LEADERS: u64 = 3;
+
+/// The most elections that may fail besides, by a split vote or a vote that waits for its disk.
+const FAILED_ELECTIONS: u64 = 3;
 
 const YIELDS: &str = "gives up its leadership";
 
@@ -66,10 +69,13 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     let has_yielded = platform.world.fleet.decisions.iter().any(|(_, what)| what.starts_with(YIELDS));
     if is_equal && !has_faults && !was_stuck {
         // Each voter that is drained may have to pass the leadership on.
-        if terms > TERMS + rush.drain as u64 {
+        let leaders = platform.world.conduct.pressure.leaders_after(term);
+        if leaders > LOST_LEADERS + rush.drain as u64 || terms > leaders + FAILED_ELECTIONS {
             return Err(Violation::new(
                 "V20",
-                format!("all machines are equally short, and that has cost {terms} terms"),
+                format!(
+                    "all machines are equally short, and that has cost {leaders} leaders and {terms} terms"
+                ),
             )
             .into());
         }
