@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{ClientAccess, Op, Request, Term, Ticket};
+use diskeyval_core::{Answer, ClientAccess, Op, Request, Term, Ticket};
 
 use super::load::Load;
 use super::{Due, Time, World};
@@ -86,9 +86,13 @@ impl World<'_> {
             let last = self.fleet.crowd.calls[place];
             if let Some(call @ Call { ticket: Some(ticket), .. }) = last {
                 let Some(answer) = self.own_answer(ticket) else { continue };
+                let has_failed = matches!(answer, Answer::Batched(Err(_)));
                 if call.node.is_some() {
                     let led_since = leader.map(|_| self.fleet.crowd.leader.1);
                     self.judge(check_call(number, answer, call.began + BUDGET / 2, led_since));
+                }
+                if has_failed {
+                    self.conduct.pressure.call_failed(self.now);
                 }
                 self.fleet.crowd.calls[place] = Some(Call { ticket: None, ..call });
             }
@@ -111,7 +115,10 @@ impl World<'_> {
     }
 
     fn leader_of_healthy_majority(&self) -> Option<(usize, Term)> {
-        if self.fleet.is_under_pressure || self.now < *self.fleet.queues_end_at {
+        if self.fleet.is_under_pressure
+            || self.network.has_narrow_uplink()
+            || self.now < *self.fleet.queues_end_at
+        {
             return None;
         }
         let (leader, term) = self.leader()?;

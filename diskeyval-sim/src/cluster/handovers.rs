@@ -53,13 +53,40 @@ impl World<'_> {
                 && members.into_iter().flat_map(successors).any(|seat| self.can_succeed(seat)),
         };
         // A voter that does not know whether its removal is committed waits for all new voters.
-        let names_successor = members.is_some_and(|members| !votes || successors(members).next().is_some());
+        let names_successor = members.is_some_and(|members| {
+            let has_silent_voter =
+                members.seats.iter().any(|seat| !is_own(seat) && self.may_seem_silent(seat));
+            !votes
+                || successors(members).next().is_some()
+                || (has_silent_voter && !self.has_sure_rest(node, members))
+        });
         let handover = &mut self.nodes[node].handover;
         let ending = handover.ending.get_or_insert(Ending::new(clock));
         ending.turn(clock, around, grace, self.setting.election_timeout);
         if names_successor && around.is_temporary && !ending.is_past_deadline(clock, grace) {
             handover.named_successor_at = Some(self.now);
         }
+    }
+
+    /// Returns `true` if the links to some node may have been down or slow since a time.
+    fn was_disturbed_since(&self, since: Time) -> bool {
+        self.fleet.is_under_pressure || since < *self.disturbed_until + NOTICE_LINK
+    }
+
+    /// Returns `true` if others may have no link to a voter, without knowing that it ends.
+    fn may_seem_silent(&self, seat: &Seat) -> bool {
+        let is_known_to_end = self.nodes.iter().zip(self.names.iter()).any(|(this, name)| {
+            *name == seat.0 && this.handover.asked_at.is_some_and(|at| !self.was_disturbed_since(at))
+        });
+        !is_known_to_end
+            && (self.was_disturbed_since(self.now) || self.process_in(seat).is_none_or(Node::is_mute))
+    }
+
+    /// Returns `true` if a node is surely linked to another voter that stays.
+    fn has_sure_rest(&self, node: usize, members: &Members) -> bool {
+        let others = members.seats.iter().filter(|(id, _)| *id != self.names[node]);
+        let mut running = others.filter_map(|seat| self.process_in(seat));
+        !self.was_disturbed_since(self.now) && running.any(|this| !this.is_ending && !this.is_mute())
     }
 
     /// Returns the running process of a member.
@@ -85,8 +112,7 @@ impl World<'_> {
         let is_sure_to_stay =
             |this: &Node| !this.is_ending || this.replica.is_some_and(|replica| !self.is_temporary(replica));
         let others = || members.seats.iter().filter(|(id, _)| *id != self.names[node]);
-        let is_disturbed = self.fleet.is_under_pressure || self.now < *self.disturbed_until + NOTICE_LINK;
-        if is_disturbed || !members.outgoing.is_empty() {
+        if self.was_disturbed_since(self.now) || !members.outgoing.is_empty() {
             Rest::Minority
         } else if others().all(|seat| self.process_in(seat).is_some_and(is_known_to_go)) {
             Rest::Nobody

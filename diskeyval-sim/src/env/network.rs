@@ -161,6 +161,10 @@ impl<T: Default> Network<T> {
         self.uplinks[node] = uplink;
     }
 
+    pub(crate) fn has_narrow_uplink(&self) -> bool {
+        self.uplinks.iter().any(Option::is_some)
+    }
+
     /// Returns when the last bytes arrive that have been sent so far.
     pub(crate) fn last_arrival(&self) -> Time {
         let sides = self.conns.iter().flatten().flat_map(|conn| &conn.sides);

@@ -1,14 +1,15 @@
 //! V19, V22 and M4: a turn copies little, a new replica is sent little more than the data, and a node sends one state at a time.
 
 use core::hash::{Hash, Hasher};
+use core::time::Duration;
 use std::collections::BTreeSet;
 
 use diskeyval_core::inspect::{Claim, Word};
-use diskeyval_core::{Index, Limits, Record, RoleName, Term};
+use diskeyval_core::{Answer, Error, Index, Limits, Record, Refusal, RoleName, Term};
 
 use super::Checked;
 use crate::trace::notes::name;
-use crate::trace::observe::{Turn, Violation};
+use crate::trace::observe::{Time, Turn, Violation};
 
 /// The other messages that leave together with chunks.
 const SMALL_MESSAGES: usize = 8 << 10;
@@ -23,6 +24,8 @@ pub(crate) struct Pressure {
     written: usize,
     /// The terms in which a node has led.
     led_terms: BTreeSet<Term>,
+    /// The first and the last time at which a call has timed out, or was refused as overloaded.
+    failures: Option<(Time, Time)>,
 }
 
 #[derive(Clone, Default)]
@@ -73,7 +76,19 @@ impl Pressure {
         Ok(())
     }
 
+    pub(crate) fn call_failed(&mut self, at: Time) {
+        self.failures = Some((self.failures.map_or(at, |(first, _)| first), at));
+    }
+
+    /// Returns for how long calls have kept failing.
+    pub(crate) fn time_of_failures(&self) -> Duration {
+        self.failures.map_or(Duration::ZERO, |(first, last)| last.since(first))
+    }
+
     pub(super) fn turn(&mut self, turn: &Turn<'_>) {
+        if turn.answers.iter().any(|(_, answer)| is_too_slow(answer)) {
+            self.call_failed(turn.at);
+        }
         if turn.vitals.role == RoleName::Leader {
             let size =
                 |record: &Record| if let Record::Entry { bytes, .. } = record { bytes.len() } else { 0 };
@@ -107,6 +122,15 @@ impl Pressure {
         );
         Err(Violation::new("V22", what))
     }
+}
+
+/// Returns `true` if a call has timed out, or was refused as overloaded.
+fn is_too_slow(answer: &Answer) -> bool {
+    let (Answer::Written(Err(error)) | Answer::Batched(Err(error)) | Answer::Read(Err(error))) = answer
+    else {
+        return false;
+    };
+    matches!(error, Error::Unknown(_) | Error::Refused(Refusal::NoQuorum { .. } | Refusal::Overloaded { .. }))
 }
 
 /// Returns `true` if these messages have a part of a state.

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Command, Op, Part, Read, Request};
+use diskeyval_core::{Answer, Command, Op, Part, Read, Request, RoleName};
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::rules::conduct::longest_wait;
@@ -140,15 +140,23 @@ impl Platform<'_, '_> {
         self.mend(0)
     }
 
+    /// Returns `true` if the highest term has several candidates.
+    fn is_vote_split(&self) -> bool {
+        let term = self.highest_term();
+        let nodes = self.world.places().into_iter().filter_map(|node| self.world.vitals(node));
+        nodes.filter(|node| node.term.0 == term && node.role == RoleName::Candidate).count() > 1
+    }
+
     /// V1: a write is acknowledged after one wait, and one more for each split vote. Only the wait for a silent leader is patient.
     fn expect_write(&mut self, writer: usize, is_calm: bool, is_silent: bool, term: u64) -> Checked {
         let setting = &self.world.setting;
         let (timeout, trips) = (setting.election_timeout, (setting.delay.1 + setting.disk.1) * 2 * 10);
         let command = Command::Set { key: "after".into(), value: self.world.new_value(0) };
         let write = self.world.ask(self.world.node_of(writer), Request::Write(command), SECOND * 60);
-        let began = self.world.now;
+        let (began, mut split_votes) = (self.world.now, 0);
         while !matches!(self.world.own_answer(write), Some(Answer::Written(Ok(_)))) {
-            let split_votes = self.highest_term().saturating_sub(term + 1);
+            let earlier_terms = self.highest_term().saturating_sub(term + 1);
+            split_votes = split_votes.max(earlier_terms + u64::from(self.is_vote_split()));
             if split_votes >= MOST_TERMS {
                 return Err(Violation::new(
                     "V5",

@@ -28,6 +28,9 @@ const LOST_LEADERS: u64 = 3;
 /// The most elections that may fail besides, by a split vote or a vote that waits for its disk.
 const FAILED_ELECTIONS: u64 = 3;
 
+/// A leader may yield beside a copy if calls keep failing for 40 election timeouts. The last failure counts for up to ten of those.
+const FAILING_TIMEOUTS: u32 = 30;
+
 const YIELDS: &str = "gives up its leadership";
 
 pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
@@ -79,7 +82,11 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
             )
             .into());
         }
-        if has_yielded && !rush.burst && worst.stall.is_zero() {
+        // A copy excuses a leader only until calls keep failing.
+        let is_overloaded = rush.burst
+            || platform.world.conduct.pressure.time_of_failures()
+                >= platform.world.setting.election_timeout * FAILING_TIMEOUTS;
+        if has_yielded && !is_overloaded && worst.stall.is_zero() {
             return Err(Violation::new(
                 "V17",
                 "a leader has yielded, although all machines are equal and it only copied",

@@ -62,7 +62,7 @@ impl Autopilot {
         let grace = self.discovery.as_ref().and_then(|discovery| discovery.stop_grace).unwrap_or(limit);
         let handover = Handover::new(departure, self.ending_since.unwrap_or(node.now), limit, grace);
         self.check_at = Some(node.now);
-        Some(Ending { handover, stop_requests: vec![asker], leases_end_by })
+        Some(Ending { handover, stop_requests: vec![asker], leases_end_by, ended_voters: Vec::new() })
     }
 
     /// Returns `true` if this node is the only member, and no other replica can appear.
@@ -185,7 +185,7 @@ impl Autopilot {
         Some(TemporaryVoter { successor, rest: self.rest(node, members) })
     }
 
-    /// Returns the learners and new voters that run, have room and do not end, as far as this node knows.
+    /// Returns the learners, new voters and awaited voters that run, have room and do not end, as far as this node knows.
     fn successors<'m>(&self, node: Facts<'_>, members: &'m Membership) -> Vec<&'m Seat> {
         // A new voter is a successor until both entries of its change are committed.
         let is_being_replaced = node.raft.may_still_be_needed();
@@ -194,7 +194,7 @@ impl Autopilot {
         let new_voters = members.seats.iter().filter(|seat| {
             let is_new = is_being_replaced || is_incoming(seat);
             mutate!(is_new, NewVoterIsNoSuccessor => false);
-            is_new
+            is_new || self.is_awaited_voter(node, members, seat)
         });
         let can_take_data = |seat: &&Seat| {
             let is_gone = node.transport.is_gone(&seat.id);
@@ -205,6 +205,16 @@ impl Autopilot {
                 && !node.raft.is_disk_full(&seat.id)
         };
         members.learners.iter().chain(new_voters).filter(can_take_data).collect()
+    }
+
+    /// Returns `true` for a silent voter if no linked one remains. It may be a successor that was promoted just before it paused.
+    fn is_awaited_voter(&self, node: Facts<'_>, members: &Membership, seat: &Seat) -> bool {
+        let has_ended = node.phase.handover().is_some_and(|ending| ending.ended_voters.contains(&seat.id));
+        mutate!(has_ended, EndedVoterIsAwaited => false);
+        let is_awaited =
+            !has_ended && !node.transport.is_linked(&seat.id) && self.rest(node, members) == Rest::None;
+        mutate!(is_awaited, SilentVoterIsNoSuccessor => false);
+        is_awaited
     }
 
     /// Returns how many of the other voters are linked, and stay or last.
@@ -307,11 +317,19 @@ impl Autopilot {
         }
     }
 
-    /// Keeps a member that has ended from being admitted again by its last answer to a probe.
+    /// Keeps a member that has ended from being admitted again by its last answer to a probe, and from being waited for.
     pub(in crate::engine) fn link_down(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
-        let was_ending = self.departures.remove(peer).is_some();
-        if was_ending && let Some(replicas) = node.transport.discovery_mut() {
+        if self.departures.remove(peer).is_none() {
+            return;
+        }
+        if let Some(replicas) = node.transport.discovery_mut() {
             replicas.forget(peer);
+        }
+        if let Phase::HandingOver(ending) = node.phase
+            && node.raft.configuration().names().any(|voter| voter == peer)
+            && !ending.ended_voters.contains(peer)
+        {
+            ending.ended_voters.push(peer.clone());
         }
     }
 

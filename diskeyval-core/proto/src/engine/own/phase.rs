@@ -35,6 +35,8 @@ pub(in crate::engine) enum Phase {
 /// A handover in progress.
 #[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Ending {
+    /// The other voters that were ending when their links closed.
+    pub(in crate::engine) ended_voters: Vec<crate::types::NodeId>,
     pub(in crate::engine) handover: Handover,
     /// The requests to stop.
     pub(in crate::engine) stop_requests: Vec<Asker>,
