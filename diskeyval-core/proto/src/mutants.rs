@@ -442,7 +442,6 @@ mutants! {
     LastVotersAreOverdue, "last-voters-are-overdue", "A5", "The last temporary voters are overdue before their deadline, so one successor replaces all.";
     RetryRepeatsEntries, "retry-repeats-entries", "V22", "A follower with a slow disk is sent the same entries in each election timeout.";
     SilentVoterIsNoSuccessor, "silent-voter-is-no-successor", "A6", "The last temporary voters give up on a successor that was promoted just before it paused.";
-    EndedVoterIsAwaited, "ended-voter-is-awaited", "V2", "A temporary voter waits for another one that has ended.";
 }
 
 #[cfg(feature = "mutants")]

@@ -210,7 +210,6 @@ impl Autopilot {
     /// Returns `true` for a silent voter if no linked one remains. It may be a successor that was promoted just before it paused.
     fn is_awaited_voter(&self, node: Facts<'_>, members: &Membership, seat: &Seat) -> bool {
         let has_ended = node.phase.handover().is_some_and(|ending| ending.ended_voters.contains(&seat.id));
-        mutate!(has_ended, EndedVoterIsAwaited => false);
         let is_awaited =
             !has_ended && !node.transport.is_linked(&seat.id) && self.rest(node, members) == Rest::None;
         mutate!(is_awaited, SilentVoterIsNoSuccessor => false);

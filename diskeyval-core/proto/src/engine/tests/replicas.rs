@@ -2,6 +2,7 @@
 
 mod comparison;
 mod directories;
+mod endings;
 mod machines;
 mod names;
 
@@ -38,6 +39,7 @@ struct Fleet {
     frozen: Option<usize>,
     /// The name omits this node.
     unlisted: Option<usize>,
+    stop_grace: Option<Duration>,
     has_disks: bool,
     disks: Vec<Directory>,
     /// The node whose disk hangs, and the operations that wait there.
@@ -76,6 +78,7 @@ impl Fleet {
         let mut config = if self.has_disks { config.persist("data") } else { config };
         config.node_id = self.world.nodes[node].id.clone();
         config.founding_grace = Duration::from_millis(100);
+        config.discovery.as_mut().expect("it discovers").stop_grace = self.stop_grace;
         if let Some(persistence) = &mut config.persistence {
             persistence.compact_every = 1 << 20;
         }
