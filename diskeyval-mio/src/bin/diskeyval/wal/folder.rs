@@ -20,6 +20,8 @@ pub(super) struct Folder {
     pub(super) aside: usize,
     /// A node is running in this directory.
     pub(super) is_held: bool,
+    /// The superblock has changed during the reading, so the files may be of different moments.
+    pub(super) has_changed: bool,
 }
 
 impl Folder {
@@ -34,7 +36,11 @@ impl Folder {
             };
             format!("cannot read {}: {error}{remedy}", path.display())
         };
-        let mut folder = Folder { files: Vec::new(), aside: 0, is_held: is_held(&dir.join(LOCK)) };
+        let is_held = is_held(&dir.join(LOCK));
+        let mut folder = Folder { files: Vec::new(), aside: 0, is_held, has_changed: false };
+        // The loop reports a superblock that cannot be read.
+        let read_superblock = || fs::read(dir.join(FileName::Superblock.to_string())).ok();
+        let first_superblock = read_superblock();
         for entry in fs::read_dir(dir).map_err(|error| cannot(dir, &error))? {
             let entry = entry.map_err(|error| cannot(dir, &error))?;
             let name = entry.file_name();
@@ -55,6 +61,7 @@ impl Folder {
                 dir.display()
             ));
         }
+        folder.has_changed = read_superblock() != first_superblock;
         folder.files.small_sort();
         Ok(folder)
     }
@@ -84,7 +91,7 @@ mod tests {
         let names: Vec<_> = found.files.iter().map(|(file, _)| *file).collect();
         assert_eq!(names, [FileName::Superblock, FileName::Segment(2)]);
         assert_eq!(found.files[0].1, "superblock");
-        assert_eq!((found.aside, found.is_held), (1, false));
+        assert_eq!((found.aside, found.is_held, found.has_changed), (1, false, false));
         let lock = File::open(dir.join(LOCK)).expect("a file");
         lock.lock().expect("free");
         assert!(Folder::read(&dir).expect("it can be read").is_held);

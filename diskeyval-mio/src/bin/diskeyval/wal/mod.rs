@@ -11,10 +11,17 @@ use describe::Description;
 use diskeyval_mio::FileName;
 use folder::Folder;
 
+/// Takes the place of a fault that a second reading has not confirmed.
+const KEEPS_CHANGING: &str = "a running node keeps changing these files, so there is no verdict: try again while it writes less, or stop it";
+
 pub(crate) fn run(command: &WalCommand) -> Result<(), Failure> {
     let (WalCommand::Dump(WalArgs { dir }) | WalCommand::Verify(WalArgs { dir })) = command;
-    let folder = Folder::read(dir).map_err(Failure::input)?;
-    let description = describe::describe(&folder.files);
+    let read = || {
+        let folder = Folder::read(dir)?;
+        let description = describe::describe(&folder.files);
+        Ok((folder, description))
+    };
+    let (folder, description) = read_until_certain(read).map_err(Failure::input)?;
     let in_full = matches!(command, WalCommand::Dump(_));
     match print(&folder, &description, in_full, &mut io::stdout().lock()) {
         // Stdout was closed on purpose.
@@ -27,6 +34,24 @@ pub(crate) fn run(command: &WalCommand) -> Result<(), Failure> {
         None => Ok(()),
         Some(fault) => Err(Failure::failed(fault)),
     }
+}
+
+/// Reads a directory. Beside a running node, files of different moments can look corrupted. So a fault counts only if a second reading
+/// finds it too, while the superblock stays the same.
+fn read_until_certain(
+    mut read: impl FnMut() -> Result<(Folder, Description), String>,
+) -> Result<(Folder, Description), String> {
+    let (folder, first) = read()?;
+    if !folder.is_held || first.fault.is_none() {
+        return Ok((folder, first));
+    }
+    // The files can be large.
+    drop(folder);
+    let (folder, mut second) = read()?;
+    if second.fault.is_some() && (second.fault != first.fault || folder.has_changed) {
+        second.fault = Some(KEEPS_CHANGING.into());
+    }
+    Ok((folder, second))
 }
 
 fn print(folder: &Folder, description: &Description, in_full: bool, out: &mut impl Write) -> io::Result<()> {
@@ -50,4 +75,31 @@ fn print(folder: &Folder, description: &Description, in_full: bool, out: &mut im
         Some(fault) => writeln!(out, "{fault}")?,
     }
     out.flush()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the verdict on these readings: the fault of each, and whether the superblock has changed meanwhile.
+    fn verdict(is_held: bool, readings: &[(Option<&str>, bool)]) -> Option<String> {
+        let mut readings = readings.iter();
+        let read = || {
+            let (fault, has_changed) = *readings.next().ok_or("one reading too many")?;
+            let folder = Folder { files: Vec::new(), aside: 0, is_held, has_changed };
+            Ok((folder, Description { lines: Vec::new(), fault: fault.map(String::from) }))
+        };
+        read_until_certain(read).expect("enough readings").1.fault
+    }
+
+    #[test]
+    fn beside_a_running_node_only_a_fault_that_stays_is_reported() {
+        let (sound, fault, other) = ((None, true), (Some("a"), false), (Some("b"), false));
+        assert_eq!(verdict(true, &[sound]), None);
+        assert_eq!(verdict(true, &[fault, sound]), None);
+        assert_eq!(verdict(true, &[fault, other]).as_deref(), Some(KEEPS_CHANGING));
+        assert_eq!(verdict(true, &[fault, (Some("a"), true)]).as_deref(), Some(KEEPS_CHANGING));
+        assert_eq!(verdict(true, &[fault, fault]).as_deref(), Some("a"));
+        assert_eq!(verdict(false, &[fault]).as_deref(), Some("a"));
+    }
 }
