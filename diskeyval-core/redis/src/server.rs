@@ -59,7 +59,8 @@ use views::{Queue, Queues};
 /// one round trip. Times are whole milliseconds, so this is at least one.
 const MAX_GATHERING: Duration = Duration::from_millis(2);
 
-/// For how long a client that sends and does not read may hold as much as is kept for it.
+/// For how long a client that sends and does not read may hold as much as is kept for it. Also for how long a silent client may hold
+/// memory that others lack.
 const MAX_BLOCKED: Duration = Duration::from_secs(30);
 
 /// The refusal of a large request while the buffers are full.
@@ -248,6 +249,10 @@ impl Server {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         if is_full && connection.parser.len() > SHARE && connection.parser.lacks_bytes() {
             connection.parser.refuse(BUFFERS_FULL.into());
+            self.shared.has_lacked_room = true;
+        }
+        if connection.unread.len() <= SHARE {
+            connection.stalled_since = None;
         }
         connection.parser.push(bytes);
         connection.received += bytes.len() as u64;
@@ -280,6 +285,7 @@ impl Server {
                 connection.timings.restart(self.now);
             }
             connection.unread.advance(bytes);
+            connection.stalled_since = None;
             if connection.unread.is_empty() && connection.unread.capacity() > SHARE {
                 connection.unread = BytesMut::new();
             }
@@ -323,6 +329,9 @@ impl Server {
         while let Some(id) = self.ready.pop_front() {
             while self.serve(id) {}
             self.measure(id);
+        }
+        if core::mem::take(&mut self.shared.has_lacked_room) {
+            self.give_up_stalled();
         }
         self.send_due_writes();
         self.reserve();
@@ -420,11 +429,29 @@ impl Server {
         self.abort(id);
     }
 
+    /// Makes room after a refusal: aborts the connections whose memory has waited for their clients for too long.
+    #[cold]
+    fn give_up_stalled(&mut self) {
+        let is_stalled = |connection: &Connection| {
+            !connection.was_aborted
+                && connection.stalled_since.is_some_and(|since| since + MAX_BLOCKED <= self.now)
+        };
+        let stalled = self.connections.iter().filter(|(_, connection)| is_stalled(connection));
+        for id in Vec::from_iter(stalled.map(|(id, _)| *id)) {
+            self.give_up(
+                id,
+                "holds memory that others lack, and has neither read nor finished its request for 30 s",
+            );
+        }
+    }
+
     /// Notes how much memory a client takes, and whether it has to read before anything else can happen.
     fn measure(&mut self, id: ClientId) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         let memory = connection.bytes();
         self.buffered = self.buffered + memory - core::mem::replace(&mut connection.memory, memory);
+        let since = connection.stalled_since.unwrap_or(self.now);
+        connection.stalled_since = connection.waits_for_client().then_some(since);
         let has_room = self.buffered <= self.shared.settings.buffer_bytes();
         let goes_on =
             !connection.is_closing && (!connection.must_read_first() || connection.wants_input(has_room));

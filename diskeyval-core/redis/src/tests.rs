@@ -11,6 +11,7 @@ mod quota;
 #[cfg(feature = "scripts")]
 mod scripts;
 mod spaces;
+mod stalled_clients;
 mod subscribers;
 mod timings;
 mod watch;

@@ -164,12 +164,13 @@ impl<'t> Call<'t> {
         self.room.max(SMALL_REPLY)
     }
 
-    pub(super) fn check_reply_size(&self, size: usize) -> Result<(), Failure> {
+    pub(super) fn check_reply_size(&mut self, size: usize) -> Result<(), Failure> {
         if size <= self.room() {
             return Ok(());
         }
         Err(match self.shared.settings.buffer_bytes() {
             limit if size <= limit => {
+                self.shared.has_lacked_room = true;
                 "TRYAGAIN the answer is too large while others have not read theirs (limit `bufferBytes`)".into()
             }
             limit => format!("ERR the answer has {size} bytes, and the limit is {limit} (`bufferBytes`): ask for less at once").into(),

@@ -86,6 +86,8 @@ pub(crate) struct Shared {
     pub(crate) requests: usize,
     /// The number of messages that were published so far.
     pub(crate) published: u64,
+    /// A request was refused for `bufferBytes`, and the server has not reacted yet.
+    pub(crate) has_lacked_room: bool,
     /// The state of the random numbers.
     random: u64,
     pub(crate) subscribers: Arc<Subscribers>,

@@ -46,6 +46,8 @@ pub(super) struct Connection {
     pub(super) last_delivery: u64,
     /// The memory that the connection took when it was last measured.
     pub(super) memory: usize,
+    /// Since when that memory has [waited for the client](Connection::waits_for_client), without a byte of progress.
+    pub(super) stalled_since: Option<Instant>,
     pub(super) tally: Tally,
     pub(super) timings: Timings,
 }
@@ -102,6 +104,7 @@ impl Connection {
             was_aborted: false,
             last_delivery: 0,
             memory: 0,
+            stalled_since: None,
             tally: Tally::default(),
             timings: Timings::default(),
         }
@@ -184,6 +187,13 @@ impl Connection {
 
     pub(super) fn is_idle(&self) -> bool {
         self.activity == Activity::Idle
+    }
+
+    /// Returns `true` if the connection holds more than its share, and only the client can free that: by reading, or by sending
+    /// the rest of a request or of a `MULTI` block.
+    pub(super) fn waits_for_client(&self) -> bool {
+        let unfinished = if self.parser.lacks_bytes() { self.parser.len() } else { 0 };
+        self.unread.len() > SHARE || (self.is_idle() && unfinished + self.session.queued_bytes() > SHARE)
     }
 
     /// Returns whether the client has to read before there are more replies.

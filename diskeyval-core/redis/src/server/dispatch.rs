@@ -124,7 +124,10 @@ impl Server {
                 return Next::Reply(self.server_command(id, own, &words));
             }
             _ if session.queued.is_some() => {
-                return enqueue(session, command, &words, limits.max_batch(), are_buffers_full);
+                let bytes = session.queued_bytes() + words.iter().map(Bytes::len).sum::<usize>();
+                let lacks_room = are_buffers_full && bytes > SHARE;
+                self.shared.has_lacked_room |= lacks_room;
+                return enqueue(session, command, &words, limits.max_batch(), lacks_room);
             }
             Run::Local(_) if command.name == "ping" && session.only_listens() && words.len() <= 2 => {
                 let text = words.get(1).cloned().unwrap_or_default();
@@ -203,18 +206,14 @@ fn enqueue(
     command: &Command,
     words: &[Bytes],
     max_bytes: usize,
-    are_buffers_full: bool,
+    lacks_room: bool,
 ) -> Next {
     let queued = match command.run {
         Run::Server(ServerCommand::Watch) => {
             return Next::Reply(Reply::Error("ERR WATCH inside MULTI is not allowed".into()));
         }
         Run::Server(ServerCommand::Subscribe) => Err("ERR Command not allowed inside a transaction".into()),
-        _ if are_buffers_full
-            && session.queued_bytes() + words.iter().map(Bytes::len).sum::<usize>() > SHARE =>
-        {
-            Err(BUFFERS_FULL.into())
-        }
+        _ if lacks_room => Err(BUFFERS_FULL.into()),
         _ => session.enqueue(words, max_bytes),
     };
     queued.map_or_else(|why| refusal(session, None, why), Next::Reply)
