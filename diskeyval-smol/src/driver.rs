@@ -16,7 +16,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_core::tls::Policy;
 use diskeyval_core::{
-    Address, Certificates, CloseReason, ConnId, DialId, DiskOp, Event, Input, Instant, Metrics, NodeId, OpId,
+    Address, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Event, Input, Instant,
+    Metrics, NodeId, OpId,
 };
 use diskeyval_host::{
     Adapter, Answered, Inbox, Link, Loopback, NodeState, Promise, StopReason, Turns, panic_message, within,
@@ -249,6 +250,10 @@ impl Adapter for Own<'_> {
 
     fn certificates(&self) -> Certificates {
         self.net.certificates()
+    }
+
+    fn client_certificates(&self) -> Vec<CertificateStatus> {
+        self.net.client_certificates()
     }
 
     fn loopback(&self) -> Option<&Loopback> {

@@ -15,6 +15,7 @@ mod ports;
 pub mod simulation;
 mod sync;
 mod takeover;
+mod troubles;
 
 pub use api::handle::{
     Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView,
@@ -59,7 +60,7 @@ pub use net::file_limit::{ConnectionKind, check_file_limit, raise_file_limit};
 pub use net::handshakes::{Handshakes, Room};
 pub use net::inbound::{AcceptErrors, InboundConnections};
 pub use net::loopback::Loopback;
-pub use net::renewal::{ExpiryWarnings, Renewal, RenewalError};
+pub use net::renewal::{ExpiryWarnings, Renewal, RenewalError, client_certificates};
 pub use net::rotation::Rotation;
 pub use net::secret::{new_secret, readable_secret_warning};
 pub use net::send::send;

@@ -48,7 +48,7 @@ use crate::types::{
 };
 
 #[cfg(feature = "tls")]
-pub use crate::tls::validity::{check_dates, status as certificate_status};
+pub use crate::tls::validity::{check_dates, client_certificates, status as certificate_status};
 
 #[cfg(feature = "tls")]
 pub mod pem {
@@ -194,6 +194,7 @@ extend!(StatusExt for Status {
     fn activity_mut(&mut self) -> &mut Activity { &mut self.activity }
     fn replicas(&self) -> impl Iterator<Item = &crate::MemberStatus> { self.replicas() }
     fn held_for(&self, token: u64) -> Age { self.revision_ages.of(self.activity.held_since(token)) }
+    fn add_trouble(&mut self, trouble: &str) { self.add_trouble(trouble) }
     fn history_after(&self) -> u64 { self.history_after }
     fn callers_mut(&mut self) -> &mut Vec<Caller> { &mut self.callers }
     fn age_of(&self, revision: u64) -> Age { self.revision_ages.of(revision) }

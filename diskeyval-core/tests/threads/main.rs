@@ -48,6 +48,12 @@ mod ports {
     }
 }
 
+/// And of this one.
+mod troubles {
+    #[derive(Default)]
+    pub(crate) struct Troubles;
+}
+
 use std::cell::Cell;
 use std::ops::Range;
 use std::panic::{self, PanicHookInfo};

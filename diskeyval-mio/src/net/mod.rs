@@ -422,6 +422,12 @@ impl Net {
         let failed_session = matches!(lost, Lost::Tls(_));
         match socket.stage {
             Stage::Closing { .. } => return self.remove(id),
+            // Load balancers check a port in this way, so it is no refusal.
+            Stage::Handshake
+                if socket.origin == Origin::Accepted && !failed_session && !socket.has_sent_hello() =>
+            {
+                return self.abort(id);
+            }
             Stage::Handshake => return self.refuse(id, text_in_handshake(&lost)),
             Stage::Open => {
                 self.inputs.push(Input::Closed { conn: conn(id), why: CloseReason::Broken(text(&lost)) });
@@ -446,6 +452,12 @@ impl Net {
             }
             Origin::Accepted => self.visitors.refused(socket.remote.ip(), why),
         }
+        self.abort(id);
+    }
+
+    /// Begins to close a connection that the engine does not know.
+    fn abort(&mut self, id: usize) {
+        let Some(socket) = self.sockets.get_mut(&id) else { return };
         socket.abort();
         self.dirty.push(id);
         self.undated.push(id);

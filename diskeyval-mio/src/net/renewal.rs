@@ -1,6 +1,6 @@
 //! Certificate renewal with open connections.
 
-use diskeyval_core::{Certificates, CloseReason, DialError, Input, Origin};
+use diskeyval_core::{CertificateStatus, Certificates, CloseReason, DialError, Input, Origin};
 
 use super::socket::Stage;
 use super::{Net, conn};
@@ -41,5 +41,11 @@ impl Net {
     pub(crate) fn certificates(&self) -> Certificates {
         let open = self.sockets.values().filter(|socket| socket.stage == Stage::Open);
         self.tls.certificates(open.map(|socket| socket.session()))
+    }
+
+    /// Returns the expiry of the certificates of remote clients.
+    pub(crate) fn client_certificates(&self) -> Vec<CertificateStatus> {
+        let open = self.sockets.values().filter(|socket| socket.stage == Stage::Open);
+        diskeyval_host::client_certificates(open.map(|socket| socket.session().peer_certificates()))
     }
 }

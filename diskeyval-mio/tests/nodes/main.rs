@@ -39,4 +39,5 @@ mod rotation;
 mod service_calls;
 mod signals;
 mod states;
+mod troubles;
 mod undo;

@@ -131,6 +131,42 @@ fn tls_and_passwords_that_change() {
 }
 
 #[test]
+fn a_replaced_ca_closes_its_connections_and_an_added_ca_or_a_new_password_closes_none() {
+    let (dir, other, [own, port]) =
+        (Scratch::with_certs(&["n1", "n2"]), Scratch::with_certs(&["n1"]), ports());
+    let (password, ca, address) =
+        (dir.file("password"), dir.file("clients.pem"), format!("127.0.0.1:{port}"));
+    let [old, new] = [&dir, &other].map(|dir| fs::read_to_string(dir.file("ca.pem")).expect("a CA"));
+    let write = |file: &str, text: &str| fs::write(file, text).expect("it can be written");
+    write(&ca, &old);
+    write(&password, "old");
+    let options =
+        ["--redis", &address, "--redis-tls", "--redis-client-ca", &ca, "--redis-password-file", &password];
+    let mut node = Node::start(&dir, "n1", own, &[], &options);
+    node.set("k", "1");
+    let mut open = secure(&dir, port, true);
+    assert_eq!(ask(&mut open, "AUTH old").expect("a reply"), "+OK");
+    // These have not begun their handshakes. The reply to a later connection shows that they are accepted.
+    let [mut early, mut late] = [(); 2].map(|()| secure(&dir, port, true));
+    assert_eq!(ask(&mut secure(&dir, port, true), "AUTH old").expect("a reply"), "+OK");
+
+    write(&password, "new");
+    write(&ca, &format!("{old}{new}"));
+    assert_eq!(node.ask("reload"), "ok");
+    assert_eq!(ask(&mut open, "SET k 2").expect("it stays open"), "+OK");
+    assert_eq!(ask(&mut early, "AUTH new").expect("it stays open"), "+OK");
+
+    write(&ca, &new);
+    assert_eq!(node.ask("reload"), "ok");
+    for client in [&mut open, &mut early, &mut late] {
+        let reply = ask(client, "SET k 3");
+        assert!(reply.as_ref().map_or(true, String::is_empty), "{reply:?}");
+    }
+    node.error_with("the new CA for clients refuses an open connection");
+    assert_eq!(node.ask("get k"), "value 2");
+}
+
+#[test]
 fn a_tls_client_at_a_plain_port_is_named_in_the_log() {
     let (dir, [own, port]) = (Scratch::with_certs(&["n1"]), ports());
     let node = Node::start(&dir, "n1", own, &[], &["--redis", &format!("127.0.0.1:{port}")]);

@@ -28,7 +28,9 @@ const MOST_UNHEARD: usize = 256 << 10;
 enum Failure {
     /// The timeout has passed.
     Late,
-    /// The reason, with the remaining socket.
+    /// The connection has ended without a TLS error: the reason, with the remaining socket.
+    Ended(String, Option<Socket>),
+    /// TLS has failed: the reason, with the remaining socket.
     Refused(String, Option<Socket>),
 }
 
@@ -56,7 +58,9 @@ pub(super) async fn accepted(
         Err(Failure::Late) => {
             lock(&common.visitors).late(remote);
         }
-        Err(Failure::Refused(why, rest)) => {
+        // Load balancers check a port in this way, so it is no refusal.
+        Err(Failure::Ended(..)) if !queue.has_sent_hello.load(Ordering::Relaxed) => {}
+        Err(Failure::Ended(why, rest) | Failure::Refused(why, rest)) => {
             lock(&common.visitors).refused(remote.ip(), why);
             queue.has_sent_hello.store(false, Ordering::Relaxed);
             linger(rest).await;
@@ -83,7 +87,7 @@ pub(super) async fn dialled(
             Link::new(id, stream, queue, common.mail.clone()).run().await;
         }
         Err(Failure::Late) => failed(DialError::Silent),
-        Err(Failure::Refused(why, rest)) => {
+        Err(Failure::Ended(why, rest) | Failure::Refused(why, rest)) => {
             failed(DialError::Tls(why));
             linger(rest).await;
         }
@@ -96,7 +100,7 @@ async fn within(
     span: Duration,
     shake: impl Future<Output = Result<TlsStream<Socket>, (io::Error, Socket)>>,
 ) -> Result<(TlsStream<Socket>, Identity), Failure> {
-    let shaken = async { shake.await.map_err(|(error, rest)| Failure::Refused(text(&error), Some(rest))) };
+    let shaken = async { shake.await.map_err(|(error, rest)| failure(&error, rest)) };
     let late = async {
         Timer::after(span).await;
         Err(Failure::Late)
@@ -138,12 +142,12 @@ pub(super) async fn linger(rest: Option<Socket>) {
     read.or(late).await;
 }
 
-fn text(error: &io::Error) -> String {
+fn failure(error: &io::Error, rest: Socket) -> Failure {
     match link::tls_error(error) {
-        Some(error) => tls::explain(error),
+        Some(error) => Failure::Refused(tls::explain(error), Some(rest)),
         None if error.kind() == ErrorKind::UnexpectedEof => {
-            "the other end hung up during the handshake".into()
+            Failure::Ended("the other end hung up during the handshake".into(), Some(rest))
         }
-        None => format!("the connection broke during the handshake: {error}"),
+        None => Failure::Ended(format!("the connection broke during the handshake: {error}"), Some(rest)),
     }
 }

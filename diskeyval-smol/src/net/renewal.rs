@@ -1,7 +1,7 @@
 //! Certificate renewal with open connections.
 
 use diskeyval_core::tls::{self, Policy};
-use diskeyval_core::{Certificates, CloseReason, ConnId, DialError, Input};
+use diskeyval_core::{CertificateStatus, Certificates, CloseReason, ConnId, DialError, Input};
 
 use super::{Net, Stage};
 use crate::lock;
@@ -36,5 +36,11 @@ impl Net {
     pub(crate) fn certificates(&self) -> Certificates {
         let open = self.connections.values().filter(|connection| connection.stage == Stage::Open);
         lock(&self.common.policy).status(open.map(|connection| Some(&connection.shown[..])))
+    }
+
+    /// Returns the expiry of the certificates of remote clients.
+    pub(crate) fn client_certificates(&self) -> Vec<CertificateStatus> {
+        let open = self.connections.values().filter(|connection| connection.stage == Stage::Open);
+        diskeyval_host::client_certificates(open.map(|connection| Some(&connection.shown[..])))
     }
 }

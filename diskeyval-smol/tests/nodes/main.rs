@@ -9,6 +9,7 @@ mod dropping;
 mod examples;
 mod local_reads;
 mod no_threads;
+mod port_checks;
 #[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
 mod repeats;
 mod service_calls;

@@ -6,7 +6,6 @@
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use diskeyval_proto::Status;
 use tracing::warn;
 
 use super::open_directory::OpenDirectory;
@@ -69,15 +68,8 @@ impl DataDirectory {
         }
     }
 
-    /// Adds the result of the last check to the troubles of a node.
-    pub(crate) fn add_to(&self, status: &mut Status) {
-        if let Some(problem) = self.problem() {
-            let other = status.trouble.take().map(|other| format!("; {other}")).unwrap_or_default();
-            status.trouble = Some(problem + &other);
-        }
-    }
-
-    fn problem(&self) -> Option<String> {
+    /// Describes what the last check has found wrong.
+    pub(crate) fn problem(&self) -> Option<String> {
         let path = self.files.path().display();
         match *lock(&self.location) {
             Location::AtItsPath => None,

@@ -10,7 +10,7 @@ use tracing::{debug, error, info, warn};
 
 use super::problem_log::ProblemLog;
 use crate::log;
-use crate::net::inbound::is_interrupted_handshake;
+use crate::troubles::{is_interrupted_handshake, is_mistake};
 
 /// So many hosts are remembered.
 const MAX_HOSTS: usize = 1024;
@@ -182,65 +182,5 @@ fn is_orderly_change(event: &Event) -> bool {
     match event {
         Event::Decision { what, .. } => !what.starts_with(diskeyval_proto::internal::STEPS_DOWN),
         _ => matches!(event, Event::LinkUp { .. }),
-    }
-}
-
-/// The reasons for which links end while nodes come and go, apart from those with details.
-const PASSING: [CloseReason; 9] = [
-    CloseReason::Starting,
-    CloseReason::Stopping,
-    CloseReason::Removed,
-    CloseReason::NotAMember,
-    CloseReason::Unfounded,
-    CloseReason::NotServing,
-    CloseReason::Replaced,
-    CloseReason::Renewed,
-    CloseReason::Silent,
-];
-
-/// Returns `true` if a link has ended because of a wrong configuration, a limit or a faulty peer.
-fn is_mistake(why: &CloseReason, reuses_addresses: bool) -> bool {
-    // The reason of the peer arrives as text.
-    let text = why.to_string();
-    let says = |reason: &CloseReason| text.ends_with(&reason.to_string());
-    if PASSING.iter().any(says) || text.contains("its name is in use") {
-        false
-    } else if says(&CloseReason::OwnName) || text.contains("but the certificate there is that of") {
-        !reuses_addresses
-    } else {
-        !matches!(why, CloseReason::Broken(_)) || text.contains("certificate")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use diskeyval_proto::Incarnation;
-
-    use super::*;
-
-    #[test]
-    fn only_mistakes_make_the_end_of_a_link_a_warning() {
-        let wrong_peer =
-            CloseReason::WrongPeer { wanted: NodeId::new("n1").expect("a name"), found: "n2".into() };
-        for (why, with_fixed_members, with_discovery) in [
-            (CloseReason::Stopping, false, false),
-            (CloseReason::NotAMember, false, false),
-            (CloseReason::Renewed, false, false),
-            (CloseReason::NameInUse { holder: Incarnation(1) }, false, false),
-            (wrong_peer, true, false),
-            (CloseReason::MembersDisagree, true, true),
-            (CloseReason::OtherStorage { on_disk: true }, true, true),
-            (CloseReason::Version { theirs: (1, 1) }, true, true),
-        ] {
-            for why in [CloseReason::Goodbye(why.to_string()), why] {
-                assert_eq!(
-                    (is_mistake(&why, false), is_mistake(&why, true)),
-                    (with_fixed_members, with_discovery),
-                    "{why}"
-                );
-            }
-        }
-        assert!(!is_mistake(&CloseReason::Broken("connection reset".into()), false));
-        assert!(is_mistake(&CloseReason::Broken("the peer refuses our certificate".into()), true));
     }
 }

@@ -10,6 +10,7 @@ use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request, Ticket}
 use crate::driver::local_reads::LocalReads;
 use crate::ports::redis::RedisFiles;
 use crate::sync::{Arc, Mutex, MutexGuard, OnceLock, lock};
+use crate::troubles::Troubles;
 use crate::{Clock, DroppedWrites, RenewalError, StopReason};
 
 /// A message to the driver.
@@ -71,6 +72,8 @@ pub struct Inbox<R> {
     pub(crate) redis_files: OnceLock<Arc<RedisFiles>>,
     /// The latencies of Redis clients, and the number of their connections.
     pub(crate) redis_load: Arc<Mutex<(diskeyval_proto::internal::Latencies, usize)>>,
+    /// What other threads have counted, and what they have found wrong with the node.
+    pub(crate) troubles: Arc<Troubles>,
     /// The reads that need no message.
     pub(crate) local_reads: LocalReads,
 }
@@ -113,6 +116,7 @@ impl<R: Requester> Inbox<R> {
         Inbox {
             redis_files: OnceLock::new(),
             redis_load: Arc::default(),
+            troubles: Arc::default(),
             local_reads: LocalReads::default(),
             state: Mutex::new(state),
             wake: Box::new(wake),

@@ -18,8 +18,9 @@ use diskeyval_proto::internal::{
 };
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
-    Address, Answer, Certificates, ClientEngine, CloseReason, ConnId, DialId, DiskOp, Effect, Engine, Error,
-    Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Ticket, Turn,
+    Address, Answer, CertificateStatus, Certificates, ClientEngine, CloseReason, ConnId, DialId, DiskOp,
+    Effect, Engine, Error, Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Status, Ticket,
+    Turn,
 };
 use tracing::{debug, error, warn};
 
@@ -27,6 +28,7 @@ use crate::disk::data_directory::DataDirectory;
 use crate::disk::recover::warn_if_ahead;
 use crate::driver::memory::MemoryGauge;
 use crate::driver::problem_log;
+use crate::troubles::Trouble;
 use crate::{
     Clock, DroppedWrites, EventLog, ExpiryWarnings, FlightHandle, Inbox, InboxMessage, Loopback, NodeState,
     PendingRecordings, Recorders, Requester, StopReason, TimeSource, VolumeGauge, log,
@@ -75,6 +77,12 @@ pub trait Adapter {
 
     /// Returns the expiry dates of the certificates in use.
     fn certificates(&self) -> Certificates;
+
+    /// Returns the expiry dates of the certificates of the connected remote clients.
+    #[doc(hidden)]
+    fn client_certificates(&self) -> Vec<CertificateStatus> {
+        Vec::new()
+    }
 
     /// Whether the node can connect to its own advertised address, if the adapter checks that.
     fn loopback(&self) -> Option<&Loopback>;
@@ -172,6 +180,8 @@ pub struct Turns<R> {
     /// The requests of this process, without those of its Redis clients.
     own: Tally,
     directory: Option<Arc<DataDirectory>>,
+    /// The time of day of the first turn of a node. `None` at a remote client.
+    started_at: Option<Duration>,
     /// The fingerprints of secrets that the engine has.
     secrets: Vec<String>,
     dropped_writes: DroppedWrites,
@@ -244,6 +254,7 @@ impl<R: Requester> Turns<R> {
             tickets: Tickets::default(),
             own: Tally::default(),
             directory: None,
+            started_at: None,
             secrets: Vec::new(),
             dropped_writes: DroppedWrites::default(),
             syncs: Vec::new(),
@@ -325,6 +336,10 @@ impl<R: Requester> Turns<R> {
         adapter.expire(now);
         let mut recording = self.recorders.begin(now, first_request_at);
         adapter.inbox().local_reads.withdraw();
+        let is_node = self.engine.as_node().is_some();
+        if is_node && self.started_at.is_none() {
+            self.started_at = Some(self.time.date_of(now));
+        }
         let mut turn = self.engine.turn(now);
         let mut feed = |input: Input| {
             recording.input(&input);
@@ -433,6 +448,8 @@ impl<R: Requester> Turns<R> {
                 Effect::Answer { ticket, mut answer } => {
                     if let Answer::Status(status) = &mut answer {
                         status.certificates = Some(adapter.certificates());
+                        status.client_certificates = adapter.client_certificates();
+                        status.activity_mut().started_at = self.started_at;
                         let redis = adapter.inbox().redis_files.get();
                         status.redis_certificates =
                             redis.map(|files| files.certificates()).unwrap_or_default();
@@ -444,7 +461,10 @@ impl<R: Requester> Turns<R> {
                         if let Some(directory) = &self.directory {
                             status.activity_mut().directory =
                                 directory.files.path().to_str().map(String::from);
-                            directory.add_to(status);
+                        }
+                        // A remote client gets the status of its node.
+                        if is_node {
+                            add_troubles(status, adapter, self.directory.as_deref());
                         }
                         status.callers_mut().push(Caller { kind: "local", name, tally });
                     }
@@ -506,7 +526,7 @@ impl<R: Requester> Turns<R> {
             self.answers.splice(..0, watches);
         }
         if self.check_problems_at <= now {
-            self.check_problems(now);
+            self.check_problems(adapter, now);
         }
         self.report(adapter);
         if !self.ended.is_empty() {
@@ -535,11 +555,11 @@ impl<R: Requester> Turns<R> {
     }
 
     #[cold]
-    fn check_problems(&mut self, now: Instant) {
+    fn check_problems(&mut self, adapter: &impl Adapter<Reply = R>, now: Instant) {
         self.check_problems_at = now + problem_log::INTERVAL;
         if let Some(engine) = self.engine.as_node() {
             let mut status = engine.status();
-            self.directory.iter().for_each(|directory| directory.add_to(&mut status));
+            add_troubles(&mut status, adapter, self.directory.as_deref());
             self.event_log.check(&status, now);
         }
     }
@@ -551,6 +571,7 @@ impl<R: Requester> Turns<R> {
         let mut metrics = engine.metrics();
         adapter.add_to(&mut metrics);
         adapter.inbox().add_to(&mut metrics);
+        adapter.inbox().troubles.add_to_metrics(&mut metrics);
         adapter.publish(|state| engine.update(state, metrics));
         for event in &self.events {
             self.event_log.note(event);
@@ -581,6 +602,17 @@ impl<R: Requester> Turns<R> {
     pub fn finish_recordings(&mut self, end: &StopReason) -> PendingRecordings {
         self.recorders.finish(end, self.opening == Opening::Done)
     }
+}
+
+/// Adds the troubles that the engine does not see to its status. The log and `health` both use this, so they agree.
+fn add_troubles(status: &mut Status, adapter: &impl Adapter, directory: Option<&DataDirectory>) {
+    if let Some(loopback) = adapter.loopback() {
+        loopback.add_to_status(status);
+    }
+    let Inbox { troubles, redis_files, .. } = adapter.inbox();
+    troubles.set(Trouble::Directory, directory.and_then(DataDirectory::problem));
+    troubles.set(Trouble::RedisFiles, redis_files.get().and_then(|files| files.problem()));
+    troubles.add_to_status(status);
 }
 
 /// The receivers of outstanding answers, by ticket.

@@ -56,10 +56,7 @@ impl Loopback {
     pub fn add_to(&self, answer: &mut Answer) {
         let Some(trouble) = self.trouble() else { return };
         let refusal = match answer {
-            Answer::Status(status) => {
-                status.trouble.get_or_insert(trouble);
-                return;
-            }
+            Answer::Status(status) => return self.add_to_status(status),
             Answer::Written(Err(Error::Refused(refusal)))
             | Answer::Read(Err(Error::Refused(refusal)))
             | Answer::Snapshot(Err(Error::Refused(refusal)))
@@ -71,6 +68,11 @@ impl Loopback {
             why.push_str("; ");
             why.push_str(&trouble);
         }
+    }
+
+    /// Makes that the trouble of a status, unless it has another one.
+    pub(crate) fn add_to_status(&self, status: &mut diskeyval_proto::Status) {
+        status.trouble = status.trouble.take().or_else(|| self.trouble());
     }
 
     fn trouble(&self) -> Option<String> {

@@ -11,9 +11,11 @@ use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
     CertificateStatus, Certificates, ClientConfig, Config, ConfigError, Error, Event, Secret, Tls, TlsFiles,
 };
+use rustls::pki_types::CertificateDer;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::disk::text_files::{read_pem, shown};
+use crate::driver::clock::since_1970;
 use crate::driver::start::{no_tls, policy};
 use crate::net::secret::Secrets;
 
@@ -143,6 +145,12 @@ impl Renewal {
         if matches!(self.last_error, Some((_, 2))) { found } else { Ok(None) }
     }
 
+    /// Describes why the files cannot be used, from the second failed check to the next good one.
+    pub(crate) fn problem(&self) -> Option<String> {
+        let (error, _) = self.last_error.as_ref().filter(|(_, times)| *times >= 2)?;
+        Some(format!("{error}, but a restart would fail"))
+    }
+
     fn load_files_if_changed(&mut self, known: u128) -> Result<Option<Policy>, RenewalError> {
         if let Some(file) = &self.secret_file {
             let secrets = Secrets::read(file)?;
@@ -201,6 +209,13 @@ fn hash(tls: &Tls) -> u128 {
         hash.update(part.as_bytes());
     }
     hash.digest128()
+}
+
+/// Returns the earliest expiry date for each name of a remote client. `shown` has the `peer_certificates` of each open session.
+pub fn client_certificates<'c>(
+    shown: impl IntoIterator<Item = Option<&'c [CertificateDer<'c>]>>,
+) -> Vec<CertificateStatus> {
+    diskeyval_proto::internal::client_certificates(shown, since_1970().as_secs())
 }
 
 /// Remembers which warnings about expiring certificates were given.
@@ -353,12 +368,15 @@ mod tests {
         assert_eq!(looks(&mut renewal), Ok(false));
         put("cert", &second.cert_pem);
         assert_eq!(looks(&mut renewal), Ok(false), "the other half may be on its way");
+        assert_eq!(renewal.problem(), None);
         let refused = looks(&mut renewal).expect_err("it is not");
         assert!(refused.to_string().contains("does not belong"), "{refused}");
         assert_eq!(looks(&mut renewal), Ok(false), "it was told");
         assert!(renewal.reload().is_err(), "the caller gets the error");
+        assert!(renewal.problem().is_some_and(|why| why.contains("does not belong")));
         put("key", &second.key_pem);
         assert_eq!(looks(&mut renewal), Ok(true));
+        assert_eq!(renewal.problem(), None);
         assert_eq!(looks(&mut renewal), Ok(false), "it is in force");
 
         fs::remove_file(path("ca")).expect("it is there");

@@ -100,7 +100,10 @@ pub fn problems(status: &Status) -> Vec<Problem> {
     }
     if !of_quorum.is_empty() {
         let mut text = Explanation { findings: of_quorum }.to_string();
-        text.extend(voters_to_start(status).map(|remedy| format!("; {remedy}")));
+        // A replica that waits may have been replaced, so its list of voters may be outdated.
+        if !waits && let Some(remedy) = voters_to_start(status) {
+            text += &format!("; {remedy}");
+        }
         problems.push(Problem::new(ProblemKind::NoQuorum, "", text));
     }
     for member in status

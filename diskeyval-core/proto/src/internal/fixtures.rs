@@ -178,6 +178,7 @@ pub fn node(number: usize) -> Status {
         level: 2,
         certificates: None,
         redis_certificates: alloc::vec::Vec::new(),
+        client_certificates: alloc::vec::Vec::new(),
         discovery: None,
         latencies: Default::default(),
         history_after: 0,

@@ -61,6 +61,11 @@ impl Candidate {
         self.pre
     }
 
+    /// Returns `true` if the previous leader has asked this node to campaign.
+    pub(super) fn is_successor(&self) -> bool {
+        self.handed_over
+    }
+
     /// Requests the votes of all other voters.
     fn ask_all(&mut self, common: &mut Common) {
         let others: alloc::vec::Vec<NodeId> =

@@ -524,6 +524,9 @@ impl Raft {
                     matches!(&self.role, Role::Candidate(c) if !c.is_pre()),
                     "only who was elected leads"
                 );
+                if matches!(&self.role, Role::Candidate(candidate) if !candidate.is_successor()) {
+                    common.metrics.failovers_won += 1;
+                }
                 (Role::Leader(alloc::boxed::Box::new(Leader::new(common))), None)
             }
         };

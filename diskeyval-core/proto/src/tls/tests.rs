@@ -303,6 +303,19 @@ fn a_client_without_certificate_is_refused() {
 }
 
 #[test]
+fn of_the_clients_with_one_name_the_earliest_expiry_is_reported() {
+    let ca = ca("ca");
+    let until = |name, year| {
+        chain(&issue_with(&ca, name, |params| params.not_after = rcgen::date_time_ymd(year, 1, 1)).cert)
+    };
+    let shown =
+        [until("client/web", 2100), until("client/web", 2050), until("client/mail", 2100), until("n2", 2040)];
+    let found = validity::client_certificates(shown.iter().map(|chain| Some(&chain[..])).chain([None]), 0);
+    let found: Vec<_> = found.iter().map(|one| (one.name.as_str(), one.not_after)).collect();
+    assert_eq!(found, [("mail", 4_102_444_800), ("web", 2_524_608_000)]);
+}
+
+#[test]
 fn a_client_certificate_can_dial_but_not_accept() {
     let ca = ca("ca");
     let (node, client) = (good(&ca, "a"), unchecked(&issue(&ca, "client/backup")));

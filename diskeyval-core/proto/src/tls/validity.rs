@@ -8,6 +8,7 @@ use x509_cert::Certificate;
 use x509_cert::der::Decode;
 use x509_cert::ext::pkix::BasicConstraints;
 
+use crate::identity::{Identity, of_certificate};
 use crate::types::CertificateStatus;
 
 const DAY: i64 = 86_400;
@@ -50,6 +51,25 @@ pub fn check_dates(certificate: &CertificateDer<'_>, now: u64) -> Result<(String
         return Err(format!("the certificate is not valid before {from}: wait, or set the clock"));
     }
     Ok((subject(certificate), until.to_unix_duration().as_secs()))
+}
+
+/// Returns the earliest expiry date for each name of a client. `shown` has the `peer_certificates` of each open session, and `now` is in
+/// seconds since 1970.
+pub fn client_certificates<'c>(
+    shown: impl IntoIterator<Item = Option<&'c [CertificateDer<'c>]>>,
+    now: u64,
+) -> alloc::vec::Vec<CertificateStatus> {
+    let mut earliest = alloc::collections::BTreeMap::new();
+    for certificate in shown.into_iter().filter_map(|chain| chain?.first()) {
+        if let Ok(Identity::Client(name)) = of_certificate(certificate)
+            && let Some(end) = not_after(certificate)
+        {
+            // The replicas of a service share a name, and each may have a certificate of its own.
+            let known = earliest.entry(name).or_insert(end);
+            *known = end.min(*known);
+        }
+    }
+    earliest.into_iter().map(|(name, not_after)| status(name, not_after, now)).collect()
 }
 
 /// Returns the status of a certificate at a time, in seconds since 1970.

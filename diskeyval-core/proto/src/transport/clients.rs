@@ -285,6 +285,9 @@ impl Transport {
     pub(super) fn client_opened(&mut self, conn: ConnId, name: &str) {
         if let Some(why) = self.clients.refuses(name, self.limits.clients()) {
             self.metrics.links_refused += 1;
+            // Alerts read these two. They leave out the refusals of a node that starts or stops.
+            self.metrics.connections_turned_away += u64::from(matches!(why, CloseReason::ManyClients { .. }));
+            self.metrics.handshakes_refused += u64::from(why == CloseReason::NotANode);
             return self.refuse(conn, Identity::Client(name.to_string()), why);
         }
         self.clients.links.insert(conn, ClientLink::new(name, self.now));

@@ -24,6 +24,8 @@ pub struct Activity {
     pub connections: [usize; 3],
     /// The bytes that the files of the node can take.
     pub volume_bytes: Option<u64>,
+    /// When the node has started, since 1970. Only an answer to the program has it.
+    pub started_at: Option<core::time::Duration>,
     /// The absolute path of its directory.
     pub directory: Option<String>,
     /// For a minute, no replica has changed its secrets.

@@ -76,7 +76,8 @@ pub struct Status {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub observers: Vec<MemberStatus>,
     /// A problem of this machine, and what to do about it: the disk has no room for the node to start, is too small for the data or
-    /// too slow for the election timeout, memory is short, or other members cannot connect to its listen address.
+    /// too slow for the election timeout, memory is short, a file cannot be used, or other members cannot connect to its listen
+    /// address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trouble: Option<String>,
     /// Expiry dates of certificates. Filled in by the driver; the engine leaves it empty.
@@ -85,6 +86,9 @@ pub struct Status {
     /// Expiry dates of the own certificate of the Redis port, and of the CA certificates for its clients. Filled in by the adapter.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub redis_certificates: Vec<CertificateStatus>,
+    /// Expiry dates of the certificates of the connected remote clients: the earliest one for each name. Filled in by the adapter.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub client_certificates: Vec<CertificateStatus>,
     /// What a node with discovery has found and decided.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub discovery: Option<DiscoveryStatus>,
@@ -129,6 +133,15 @@ impl Status {
     /// Returns the members, and then the observers.
     pub(crate) fn replicas(&self) -> impl Iterator<Item = &MemberStatus> {
         self.members.iter().filter(|member| member.part != Part::Stranger).chain(&self.observers)
+    }
+
+    /// Puts a problem of the machine before the present one. That of a slow disk is a kind of its own, which `latencies` keeps.
+    pub(crate) fn add_trouble(&mut self, trouble: &str) {
+        let of_disk = self.latencies.slow.trouble();
+        self.trouble = Some(match self.trouble.take() {
+            Some(other) if Some(&other) != of_disk.as_ref() => alloc::format!("{trouble}; {other}"),
+            _ => trouble.into(),
+        });
     }
 
     /// Returns the quota of the cluster in bytes, and the member that has it: the least quota that this node knows.
@@ -392,13 +405,13 @@ metrics! {
     append_entries_failed,
     /// Appends repeated from an earlier index because the log of the follower did not match.
     append_entries_retries,
-    /// Writes that the embedding program requested.
+    /// Writes that were requested at this node, including those of Redis clients and renewals of leases.
     proposals_received,
     /// Writes that ended without an answer: at their time limit, or because the node stopped or halted.
     proposal_timeouts,
     /// Writes that were committed and answered.
     proposals_committed,
-    /// Linearizable and lease reads that the embedding program requested.
+    /// Linearizable and lease reads that were requested at this node, including those of Redis clients, probes and commands.
     read_barriers_requested,
     /// Linearizable and lease reads that ended without a result.
     read_barriers_failed,
@@ -445,16 +458,17 @@ metrics! {
     /// Connections closed because the peer did not read the queued data in time, or more than `sendBuffer`
     /// was queued.
     links_not_reading,
-    // Drivers count this and the next five.
+    // Drivers count this and the next five. The engine adds the remote clients that it refuses.
     /// Inbound connections accepted.
     connections_accepted,
-    /// Inbound connections refused because of `maxConnections`.
+    /// Inbound connections refused for lack of room: `maxConnections`, `maxClients`, open files, or a full Redis port.
     connections_turned_away,
     /// Inbound connections closed during the TLS handshake to make room for newer ones (`maxStrangers`).
     handshakes_cut,
     /// Inbound connections closed because the TLS handshake took too long.
     handshakes_late,
-    /// Inbound connections refused in the TLS handshake or right after it: an invalid certificate, or no TLS.
+    /// Inbound connections refused in the TLS handshake or right after it: an invalid certificate, no TLS, or a client without
+    /// access. Includes the Redis port, but no connection that ends before its TLS hello.
     handshakes_refused,
     /// Event readers and callbacks refused because of `maxWatchers`.
     watchers_refused,
@@ -470,4 +484,6 @@ metrics! {
     snapshot_pieces_sent,
     /// Backups that the command has saved through this node, or that its program has asked for.
     backups_taken,
+    /// Elections that this node won without a leadership transfer.
+    failovers_won,
 }

@@ -56,6 +56,8 @@ pub(crate) struct StoredStatus {
     #[serde(skip)]
     redis_certificates: Vec<crate::types::CertificateStatus>,
     #[serde(skip)]
+    client_certificates: Vec<crate::types::CertificateStatus>,
+    #[serde(skip)]
     discovery: Option<DiscoveryStatus>,
     #[serde(skip)]
     latencies: Box<Latencies>,

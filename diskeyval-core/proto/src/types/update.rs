@@ -101,9 +101,9 @@ pub enum Cause {
     Added,
     /// The time at which the key expires was changed.
     Expiry,
-    /// The key was deleted.
+    /// The key was deleted, or its lease was revoked.
     Deleted,
-    /// The time of the key was over, or its lease has ended.
+    /// The time to live of the key, or of its lease, was over.
     Expired,
 }
 

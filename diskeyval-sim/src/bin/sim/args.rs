@@ -31,7 +31,8 @@ Examples:
   sim check history.jsonl                   check a recorded history
   sim mutants                               count the deliberate bugs that the simulator finds
 
-Exit codes: 0 no rule is violated, 1 a rule is violated, 2 invalid arguments or an invalid file";
+Exit codes: 0 no rule is violated, 1 a rule is violated, 2 invalid arguments or an invalid file,
+3 no violation was found, but `explore` or `check` used up a budget";
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
@@ -80,8 +81,9 @@ Examples:
   sim explore                                  all ready-made scopes, with one move
   sim explore election --moves 2
   sim explore mine.schedule --out found.schedule
-Scopes: election, leader-change, failover, membership, lease-read, follower-read, expiring-lock, moving-client,
-upgrade, reset-node, snapshot.
+Scopes: election, leader-change, failover, membership, lease-read, follower-read, expiring-lock,
+moving-client, upgrade, reset-node, snapshot, discovery-founding, discovery-in-memory,
+discovery-replacing.
 A move changes one step: a message is late or lost, a disk or a timer is late, a node crashes.
 Exit code 3: no violation was found, but a budget was used up.";
 

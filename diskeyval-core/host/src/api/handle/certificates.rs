@@ -6,6 +6,7 @@ use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{Answer, Request, Tls};
 
 use super::{Handle, Link, Pending, Promise, lock};
+use crate::troubles::Trouble;
 use crate::{InboxMessage, Renewal, RenewalError};
 
 impl Handle {
@@ -53,7 +54,9 @@ impl Link {
         let Some(renewal) = &self.renewal else { return Ok(None) };
         // Hold the lock until the certificates are queued, so that the driver gets the newest ones last.
         let mut renewal = lock(renewal);
-        match take(&mut renewal) {
+        let taken = take(&mut renewal);
+        self.inbox.troubles.set(Trouble::CertificateFiles, renewal.problem());
+        match taken {
             Ok(None) => Ok(None),
             Ok(Some(policy)) => {
                 self.inbox.redis_files.get().into_iter().for_each(|files| files.renew(&policy));

@@ -87,6 +87,11 @@ pub(super) fn text(status: &Status, metrics: &Metrics, format: Format) -> String
 fn node(status: &Status, text: &mut Text) {
     let version = label("version", &env!("CARGO_PKG_VERSION"));
     text.gauge("build_version", "1, with the version of this node as a label.", [(version, 1)]);
+    text.gauge(
+        "start_time_seconds",
+        "When this node has started, in seconds since 1970.",
+        status.activity().started_at.map(|at| ("", format!("{}.{:03}", at.as_secs(), at.subsec_millis()))),
+    );
     let admitted = matches!(status.standing, Standing::Member | Standing::Learner | Standing::Observer);
     for (name, help, value) in [
         ("admitted", "1 if this node serves requests, as an admitted member or as an observer.", admitted),
@@ -244,8 +249,9 @@ fn certificates(status: &Status, text: &mut Text) {
     let ca = known.ca.iter().map(|one| ("ca", one));
     let peers = known.peers.iter().map(|one| ("peer", one));
     let redis = status.redis_certificates.iter().map(|one| ("redis", one));
+    let clients = status.client_certificates.iter().map(|one| ("client", one));
     let mut first = BTreeMap::new();
-    for (kind, one) in own.chain(ca).chain(peers).chain(redis) {
+    for (kind, one) in own.chain(ca).chain(peers).chain(redis).chain(clients) {
         let expiry = first.entry((kind, &one.name)).or_insert(one.not_after);
         *expiry = one.not_after.min(*expiry);
     }

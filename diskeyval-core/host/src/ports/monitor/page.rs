@@ -145,7 +145,13 @@ fn certificates(status: &Status) -> String {
     let ca = known.ca.iter().map(|one| ("CA", one));
     let peers = known.peers.iter().map(|one| ("peer", one));
     let redis = status.redis_certificates.iter().map(|one| ("Redis port", one));
-    let expiring = own.chain(ca).chain(peers).chain(redis).filter(|(_, one)| one.days_left < FOR_EVER_DAYS);
+    let clients = status.client_certificates.iter().map(|one| ("remote client", one));
+    let expiring = own
+        .chain(ca)
+        .chain(peers)
+        .chain(redis)
+        .chain(clients)
+        .filter(|(_, one)| one.days_left < FOR_EVER_DAYS);
     let rows: String = expiring.map(|(kind, one)| certificate(kind, one)).collect();
     if rows.is_empty() {
         return rows;

@@ -23,6 +23,8 @@ use crate::{log, read_pem, read_text};
 pub(super) struct Credentials {
     pub(super) users: Users,
     pub(super) tls: Option<Arc<ServerConfig>>,
+    /// Verifies the certificates of clients. It is the same allocation for as long as the file of their CA has the same content.
+    pub(super) client_ca: Option<Arc<dyn ClientCertVerifier>>,
 }
 
 /// The subject of a certificate, and its expiry date in seconds since 1970.
@@ -91,7 +93,14 @@ struct Tls {
     node: Arc<ServerConfig>,
     versions: Vec<&'static SupportedProtocolVersion>,
     certificate: Option<(Arc<dyn ResolvesServerCert>, Dated)>,
-    client_ca: Option<(Arc<dyn ClientCertVerifier>, Vec<Dated>)>,
+    client_ca: Option<ClientCa>,
+}
+
+/// The CA certificates for clients.
+struct ClientCa {
+    pem: String,
+    verifier: Arc<dyn ClientCertVerifier>,
+    dates: Vec<Dated>,
 }
 
 impl Loaded {
@@ -123,7 +132,8 @@ impl Loaded {
             let provider = tls.node.crypto_provider();
             results.push(certificate(texts, provider).map(|certificate| tls.certificate = certificate));
             if let Some(text) = &texts.client_ca {
-                results.push(text.parse(|text| client_ca(text, provider)).map(|ca| tls.client_ca = Some(ca)));
+                let parsed = text.parse(|text| client_ca(text, provider));
+                results.push(parsed.map(|ca| tls.set_client_ca(ca)));
             }
         }
         results.into_iter().filter_map(Result::err).collect()
@@ -143,14 +153,16 @@ impl Loaded {
         let users = self
             .with_password(&self.users)
             .expect("only users without `default` are taken beside a password");
-        Credentials { users, tls: self.tls.as_ref().map(Tls::server) }
+        let client_ca =
+            self.tls.as_ref().and_then(|tls| tls.client_ca.as_ref()).map(|ca| ca.verifier.clone());
+        Credentials { users, tls: self.tls.as_ref().map(Tls::server), client_ca }
     }
 
     /// Returns the expiry dates of the certificates that are not those of the node.
     pub(super) fn certificates(&self) -> Vec<CertificateStatus> {
         let Some(tls) = &self.tls else { return Vec::new() };
         let all =
-            tls.certificate.iter().map(|(_, own)| own).chain(tls.client_ca.iter().flat_map(|(_, cas)| cas));
+            tls.certificate.iter().map(|(_, own)| own).chain(tls.client_ca.iter().flat_map(|ca| &ca.dates));
         all.map(|(name, not_after)| certificate_status(name.clone(), *not_after, since_1970().as_secs()))
             .collect()
     }
@@ -201,10 +213,7 @@ fn certificate(texts: &Texts, provider: &CryptoProvider) -> Result<Option<OwnCer
 }
 
 /// Reads the CA certificates for clients. An expired one may stay beside its successor.
-fn client_ca(
-    text: &str,
-    provider: &Arc<CryptoProvider>,
-) -> Result<(Arc<dyn ClientCertVerifier>, Vec<Dated>), String> {
+fn client_ca(text: &str, provider: &Arc<CryptoProvider>) -> Result<ClientCa, String> {
     let (mut roots, mut dates) = (RootCertStore::empty(), Vec::new());
     for (line, ca) in pem::certificates(text)? {
         dates.push(check_dates(&ca, since_1970().as_secs()).map_err(|why| format!("line {line}: {why}")));
@@ -214,16 +223,24 @@ fn client_ca(
         return Err(why.clone());
     }
     let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider.clone()).build();
-    Ok((verifier.map_err(|error| error.to_string())?, dates.into_iter().flatten().collect()))
+    let verifier = verifier.map_err(|error| error.to_string())?;
+    Ok(ClientCa { pem: text.into(), verifier, dates: dates.into_iter().flatten().collect() })
 }
 
 impl Tls {
+    fn set_client_ca(&mut self, mut ca: ClientCa) {
+        if let Some(previous) = self.client_ca.take().filter(|previous| previous.pem == ca.pem) {
+            ca.verifier = previous.verifier;
+        }
+        self.client_ca = Some(ca);
+    }
+
     fn server(&self) -> Arc<ServerConfig> {
         let certificate = self.certificate.as_ref().map_or(&self.node.cert_resolver, |(own, _)| own);
         let verifier = self
             .client_ca
             .as_ref()
-            .map_or_else(WebPkiClientVerifier::no_client_auth, |(verifier, _)| verifier.clone());
+            .map_or_else(WebPkiClientVerifier::no_client_auth, |ca| ca.verifier.clone());
         let mut server = ServerConfig::builder_with_provider(self.node.crypto_provider().clone())
             .with_protocol_versions(&self.versions)
             .expect("the node speaks TLS 1.3")

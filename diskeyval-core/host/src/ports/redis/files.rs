@@ -86,6 +86,12 @@ impl RedisFiles {
         self.publish(&state);
     }
 
+    /// Describes the first file that cannot be used.
+    pub(crate) fn problem(&self) -> Option<String> {
+        let error = lock(&self.state).errors.first()?.clone();
+        Some(format!("{}, but a restart would fail", RenewalError::from(error)))
+    }
+
     pub(crate) fn certificates(&self) -> Vec<CertificateStatus> {
         lock(&self.state).loaded.certificates()
     }

@@ -16,6 +16,7 @@ use diskeyval_redis::{Answer, Ask, ClientId, Endpoints, Job, JobResult, RequestI
 use mio::event::Event;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
+use rustls::server::danger::ClientCertVerifier;
 use rustls::{ServerConfig, ServerConnection};
 use tracing::warn;
 
@@ -27,6 +28,7 @@ use super::wait::PortWait;
 use super::wakeup::Wakeup;
 use crate::driver::clock::since_1970;
 use crate::sync::lock;
+use crate::troubles::{Trouble, Troubles};
 use crate::{AcceptErrors, Clock, ConnectionKind, check_file_limit, io_error_text, log};
 
 /// Both listeners have this token.
@@ -79,6 +81,8 @@ struct Listener {
     next: u64,
     pending: Vec<(RequestId, Pending)>,
     tls: Option<Arc<ServerConfig>>,
+    /// The CA that has verified the open connections.
+    client_ca: Option<Arc<dyn ClientCertVerifier>>,
     /// The long script that is running. Its thread sends the result, and then wakes this thread.
     job: Option<(RequestId, Receiver<Option<Box<JobResult>>>)>,
     clock: Clock,
@@ -143,7 +147,10 @@ pub(super) fn serve<N: ServeRedis>(
     mut wait_for_events: impl FnMut(&mut PortWait) -> io::Result<()>,
 ) {
     let listener = Listener::new(listeners, wakeup.clone(), server, accept_errors);
+    let mut troubles = Arc::<Troubles>::default();
     if let Some(link) = node().as_ref().and_then(N::redis_handle).map(|handle| handle.link()) {
+        troubles = link.inbox.troubles.clone();
+        lock(&listener).accept_errors.count_in(troubles.clone());
         lock(&listener).load = link.inbox.redis_load.clone();
         let listener = Arc::downgrade(&listener);
         link.redis_callers.get_or_init(|| {
@@ -153,20 +160,33 @@ pub(super) fn serve<N: ServeRedis>(
         });
     }
     let (mut wait, mut buffer) = (PortWait::new(poll, wakeup.clone()), vec![0; READ_BYTES]);
-    loop {
-        match wait_for_events(&mut wait) {
-            Err(error) => {
-                warn!(target: log::REDIS, "Redis clients are not served any more: {}", io_error_text(&error));
-                break;
+    report_early_end(&troubles, || {
+        loop {
+            wait_for_events(&mut wait)?;
+            if wakeup.is_closed() {
+                return Ok(());
             }
-            Ok(()) if wakeup.is_closed() => break,
-            Ok(()) => lock(&listener).turn(&mut wait, &mut buffer, &node),
+            lock(&listener).turn(&mut wait, &mut buffer, &node);
         }
-    }
+    });
     // The node's thread may hold the last reference, and the sockets must be closed when this thread ends.
     let mut listener = lock(&listener);
     listener.listeners.clear();
     listener.clients.clear();
+}
+
+/// Runs the loop of the thread. If that fails or panics, the node has a problem from then on.
+fn report_early_end(troubles: &Troubles, serve: impl FnOnce() -> io::Result<()>) {
+    let why = match catch_unwind(AssertUnwindSafe(serve)) {
+        Ok(Ok(())) => return,
+        Ok(Err(error)) => io_error_text(&error),
+        Err(panic) => format!("this program has a bug: {}", crate::panic_message(&*panic)),
+    };
+    warn!(target: log::REDIS, "Redis clients are not served any more: {why}");
+    troubles.set(
+        Trouble::RedisThread,
+        Some(format!("Redis clients are not served any more ({why}): restart this node")),
+    );
 }
 
 impl Listener {
@@ -192,6 +212,7 @@ impl Listener {
                 next: FIRST_CLIENT,
                 pending: Vec::new(),
                 tls: None,
+                client_ca: None,
                 job: None,
                 clock,
                 load: Arc::default(),
@@ -203,9 +224,8 @@ impl Listener {
 
     /// Handles the events of one poll, and prepares the next wait.
     fn turn<N: ServeRedis>(&mut self, wait: &mut PortWait, buffer: &mut [u8], node: impl Fn() -> Option<N>) {
-        if let Some(Credentials { users, tls }) = self.wakeup.take_credentials() {
-            self.server.set_users(users);
-            self.tls = tls;
+        if let Some(credentials) = self.wakeup.take_credentials() {
+            self.use_credentials(credentials, buffer);
         }
         let now = self.clock.now();
         self.server.set_time(now, since_1970());
@@ -233,6 +253,27 @@ impl Listener {
         }
         lock(&self.load).1 = self.clients.len();
         wait.timeout = self.timeout();
+    }
+
+    /// Uses other users and certificates from now on. If the CA for clients has changed, closes the connections that it refuses.
+    fn use_credentials(&mut self, Credentials { users, tls, client_ca }: Credentials, buffer: &mut [u8]) {
+        self.server.set_users(users);
+        self.tls = tls;
+        let previous = std::mem::replace(&mut self.client_ca, client_ca.clone());
+        let Some(ca) = client_ca else { return };
+        if previous.is_some_and(|previous| Arc::ptr_eq(&previous, &ca)) {
+            return;
+        }
+        let mut refused = Vec::new();
+        for (id, client) in &mut self.clients {
+            if let Err(error) = client.stream.verify_again(ca.clone()) {
+                self.accept_errors.tls_failed(&error);
+                refused.push(*id);
+            }
+        }
+        for id in refused {
+            self.close(id, buffer);
+        }
     }
 
     /// Closes the listeners once the node refuses all calls. Libraries try again after a refused connection, but not after a refused
@@ -325,7 +366,7 @@ impl Listener {
                 has_room => has_room,
             };
             if let Err(error) = has_room {
-                self.accept_errors.tell(&error);
+                self.accept_errors.turned_away(&error);
                 refuse(stream);
                 continue;
             }
@@ -373,7 +414,7 @@ impl Listener {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => client.is_readable = false,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::InvalidData => {
-                    accept_errors.log_tls_error(&error);
+                    accept_errors.tls_failed(&error);
                     server.disconnect(*id);
                     clients.remove(id);
                     return false;

@@ -1,9 +1,12 @@
 //! The socket of a client, with TLS or without. It never blocks.
 
 use std::io::{self, ErrorKind, Read, Write};
+use std::sync::Arc;
 
 use mio::net::TcpStream;
 use rustls::ServerConnection;
+use rustls::pki_types::UnixTime;
+use rustls::server::danger::ClientCertVerifier;
 
 /// The first byte of a TLS handshake. No request begins with it.
 const HANDSHAKE: u8 = 0x16;
@@ -14,11 +17,13 @@ pub(super) struct Stream {
     /// Whether nothing has arrived yet.
     is_new: bool,
     is_name_taken: bool,
+    /// A CA that has come during the handshake. It has to accept the client before any request is read.
+    new_ca: Option<Arc<dyn ClientCertVerifier>>,
 }
 
 impl Stream {
     pub(super) fn new(socket: TcpStream, tls: Option<ServerConnection>) -> Stream {
-        Stream { socket, tls: tls.map(Box::new), is_new: true, is_name_taken: false }
+        Stream { socket, tls: tls.map(Box::new), is_new: true, is_name_taken: false, new_ca: None }
     }
 
     /// Returns whether a short read shows that the socket is empty. Unix then reports the next byte.
@@ -30,6 +35,23 @@ impl Stream {
     pub(super) fn take_server_name(&mut self) -> Option<String> {
         let is_taken = std::mem::replace(&mut self.is_name_taken, true);
         self.tls.as_ref().filter(|_| !is_taken)?.server_name().map(String::from)
+    }
+
+    /// Verifies the certificate of the client with another CA: now, or at the end of the handshake.
+    pub(super) fn verify_again(&mut self, ca: Arc<dyn ClientCertVerifier>) -> io::Result<()> {
+        self.new_ca = Some(ca);
+        self.verify_with_new_ca()
+    }
+
+    fn verify_with_new_ca(&mut self) -> io::Result<()> {
+        let Some(tls) = self.tls.as_ref().filter(|tls| !tls.is_handshaking()) else { return Ok(()) };
+        let Some(ca) = self.new_ca.take() else { return Ok(()) };
+        let verified = match tls.peer_certificates() {
+            Some([own, intermediates @ ..]) => ca.verify_client_cert(own, intermediates, UnixTime::now()),
+            _ => Err(rustls::Error::NoCertificatesPresented),
+        };
+        let refused = |error| format!("the new CA for clients refuses an open connection: {error}");
+        verified.map(drop).map_err(|error| io::Error::new(ErrorKind::InvalidData, refused(error)))
     }
 
     /// Sends an error to a client that speaks TLS at a plain port, or plain text at a TLS port.
@@ -69,7 +91,9 @@ impl Read for Stream {
                 .map(drop)
                 .map_err(|error| io::Error::new(ErrorKind::InvalidData, error));
         }
-        let read = processed.and_then(|()| tls.reader().read(buffer));
+        let verified = processed.and_then(|()| self.verify_with_new_ca());
+        let Some(tls) = &mut self.tls else { unreachable!("this stream has TLS") };
+        let read = verified.and_then(|()| tls.reader().read(buffer));
         let wants_read = tls.wants_read();
         // The handshake, or an alert.
         let flushed = self.flush().or_else(|error| if wants_read { Ok(()) } else { Err(error) });

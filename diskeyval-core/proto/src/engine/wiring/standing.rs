@@ -91,6 +91,7 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
         trouble: own_trouble(engine, &slow),
         certificates: None,
         redis_certificates: alloc::vec::Vec::new(),
+        client_certificates: alloc::vec::Vec::new(),
         discovery: engine.autopilot.discovery_status(engine.facts(), &engine.decisions),
         latencies: Latencies { slow, ..engine.clients.latencies.clone() }.into(),
         history_after: engine.state.watches.history.complete_after(),

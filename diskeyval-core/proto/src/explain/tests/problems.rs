@@ -150,6 +150,23 @@ fn a_hung_disk_is_listed_beside_another_trouble() {
     assert_eq!(listed(&status), [hangs]);
     status.trouble = Some("memory is short".into());
     assert_eq!(listed(&status), [hangs, "machine: node-2: memory is short"]);
+    status.add_trouble("a file is empty");
+    assert_eq!(listed(&status), [hangs, "machine: node-2: a file is empty; memory is short"]);
+    status.trouble = status.latencies.slow.trouble();
+    status.add_trouble("a file is empty");
+    assert_eq!(listed(&status), [hangs, "machine: node-2: a file is empty"]);
+    assert_eq!(tolerated_failures(&status), Some(0));
+}
+
+#[test]
+fn a_replica_that_waits_names_no_voters_to_start() {
+    let mut status = Status { leader: None, ..discovering(2) };
+    disconnect(&mut status, 0);
+    disconnect(&mut status, 2);
+    assert!(listed(&status)[0].contains("has to start with its data"), "{:?}", listed(&status));
+    status.standing = Standing::Waiting("ask a member".into());
+    assert_eq!(kinds(&status)[..2], ["no_quorum", "not_serving"]);
+    assert!(!listed(&status).concat().contains("to start with"), "{:?}", listed(&status));
 }
 
 #[test]
@@ -184,14 +201,6 @@ fn without_a_majority_the_voters_to_start_come_before_recovery() {
         remedy(&status),
         "start as many replicas as before: 1 of the voters node-1 at 10.0.0.1:8050 and node-3 at 10.0.0.3:8050 has to start with its \
          data, and be reachable. Only if that is impossible, recover one node (`recover`)"
-    );
-
-    let mut former_voter = Status { standing: Standing::Waiting("not admitted".into()), ..status.clone() };
-    former_voter.members[1].part = Part::Stranger;
-    assert_eq!(kinds(&former_voter), ["no_quorum", "not_serving"]);
-    assert!(
-        remedy(&former_voter)
-            .contains(": the voters node-1 at 10.0.0.1:8050 and node-3 at 10.0.0.3:8050 have to")
     );
 
     // The voters come back without their data.

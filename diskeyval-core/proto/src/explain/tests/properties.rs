@@ -86,6 +86,7 @@ fn some_status() -> impl Strategy<Value = Status> {
             level: 2,
             certificates: None,
             redis_certificates: alloc::vec::Vec::new(),
+            client_certificates: alloc::vec::Vec::new(),
             discovery: None,
             latencies: Default::default(),
             history_after: 0,

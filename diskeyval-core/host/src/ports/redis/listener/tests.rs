@@ -71,3 +71,17 @@ fn a_busy_listener_is_not_waited_for_and_gets_the_answer() {
     busy.poll_answers();
     assert_eq!(busy.server.take_answered(), [ClientId(FIRST_CLIENT)]);
 }
+
+#[test]
+fn a_thread_that_ends_before_its_port_is_closed_is_a_problem() {
+    let trouble_after = |serve: fn() -> io::Result<()>| {
+        let (troubles, mut status) = (Troubles::default(), diskeyval_proto::internal::fixtures::node(1));
+        report_early_end(&troubles, serve);
+        troubles.add_to_status(&mut status);
+        status.trouble
+    };
+    assert_eq!(trouble_after(|| Ok(())), None);
+    let failed = trouble_after(|| Err(io::Error::other("no poll")));
+    assert_eq!(failed.as_deref(), Some("Redis clients are not served any more (no poll): restart this node"));
+    assert!(trouble_after(|| panic!("on purpose")).is_some_and(|why| why.contains("has a bug: on purpose")));
+}

@@ -24,7 +24,8 @@ macro_rules! fields {
 fn facts_of_status(status: &Status, revision: u64) -> Facts {
     let mut facts = Vec::from(fields!(status, Status {
         cluster_id, standing, role, term, leader, last_index, last_term, commit_index, last_applied, keys, state_bytes, memory, log_limit,
-        level, state_hash, trouble, keys_incomplete, sick_members, certificates, redis_certificates;
+        level, state_hash, trouble, keys_incomplete, sick_members, certificates, redis_certificates,
+        client_certificates;
         own node_id, incarnation, model_bytes, released_index, log_bytes, members, discovery, latencies, revision_ages, history_after, callers,
         observers, activity
     }));

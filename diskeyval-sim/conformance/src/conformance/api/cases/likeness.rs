@@ -54,7 +54,7 @@ const DIFFERENCES: &[Difference] = &[
         &[Method::set],
         Who::AllClients,
         "ok, then ByNode",
-        "The refusal of the node, such as `TooLarge`, is a `ByNode` with its text. That holds for all calls",
+        "The refusal of the node, such as `TooLarge`, is a `ByNode` with its text. So are most refusals of other calls",
     ),
     Difference(
         &[Method::transaction],
