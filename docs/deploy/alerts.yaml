@@ -2,11 +2,27 @@
 groups:
   - name: diskeyval
     rules:
+      # A target counts as a node if it has answered like one within a week, or if its job is called `diskeyval`.
       - alert: DiskeyvalDown
-        expr: up{job="diskeyval"} == 0 or absent(up{job="diskeyval"})
+        expr: |
+          up == 0 and on (job, instance) last_over_time(diskeyval_admitted[1w])
+          or up{job="diskeyval"} == 0
+          or absent(diskeyval_admitted)
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "The node does not answer. Start it."}
+      # A cluster that you have retired raises this for a day.
+      - alert: DiskeyvalNobodyServes
+        expr: |
+          max by (job, namespace) (max_over_time(diskeyval_admitted[1d])) == 1
+          unless on (job, namespace) diskeyval_admitted == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "No node serves. Start the nodes with their data, or restore a backup."}
+      - alert: DiskeyvalRestarts
+        expr: changes(diskeyval_start_time_seconds[30m]) > 4
+        labels: {severity: warning}
+        annotations: {summary: "The node keeps restarting. Read its log, and check its memory limit."}
       # These three rules cover every problem that `ctl health` lists. The label `kind` says which one it is.
       - alert: DiskeyvalUrgentProblem
         expr: diskeyval_problems{kind=~"two_clusters|quota_full|full_disk"} > 0
@@ -60,20 +76,33 @@ groups:
         expr: increase(diskeyval_persistence_save_failures_total[10m]) + increase(diskeyval_persistence_load_failures_total[10m]) > 0
         labels: {severity: warning}
         annotations: {summary: "The disk is full or failing, or a file is corrupted. Read the log."}
+      # `increase` extrapolates, so three events can exceed 3. Running nodes of 0.1.6 and earlier count handovers, too.
       - alert: DiskeyvalLeaderChanges
-        expr: sum by (job, namespace) (increase(diskeyval_leaderships_won_total[1h])) > 3 or increase(diskeyval_quorum_lost_total[1h]) > 3
+        expr: |
+          sum by (job, namespace) (increase(diskeyval_failovers_won_total[1h])) > 3.5
+          or increase(diskeyval_quorum_lost_total[1h]) > 3.5
+          or sum by (job, namespace) (
+            increase(diskeyval_leaderships_won_total[1h]) and diskeyval_leaderships_won_total unless diskeyval_failovers_won_total
+          ) > 3
         labels: {severity: warning}
-        annotations: {summary: "Unless nodes were restarted, a disk or the network is too slow for `electionTimeoutMs`."}
+        annotations: {summary: "Leaders keep crashing, or a disk or the network is too slow for `electionTimeoutMs`."}
       - alert: DiskeyvalRequestsFail
-        expr: rate(diskeyval_writes_refused_total[2m]) + rate(diskeyval_writes_unknown_total[2m]) + rate(diskeyval_read_barriers_failed_total[2m]) > 0
+        expr: |
+          rate(diskeyval_proposal_timeouts_total[2m]) + rate(diskeyval_writes_unknown_total[2m]) + rate(diskeyval_read_barriers_failed_total[2m]) > 0
+          or rate(diskeyval_writes_refused_total[2m]) > rate(diskeyval_proposals_committed_total[2m]) / 20
         for: 3m
         labels: {severity: critical}
-        annotations: {summary: "Requests keep failing. Read `ctl health`."}
+        annotations: {summary: "Requests keep failing. Read `ctl health`, and the refusals in `ctl clients`."}
+      - alert: DiskeyvalWritesRefused
+        expr: rate(diskeyval_writes_refused_total[2m]) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations: {summary: "Some writes keep being refused, for example for their size. `ctl clients` shows whose."}
       - alert: DiskeyvalConnectionsRefused
         expr: rate(diskeyval_connections_turned_away_total[2m]) + rate(diskeyval_handshakes_cut_total[2m]) + rate(diskeyval_handshakes_refused_total[2m]) > 0
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "A flood, or wrong certificates. Read the log."}
+        annotations: {summary: "A flood, wrong certificates, or too many clients. Read the log."}
       - alert: DiskeyvalSlowWrites
         expr: histogram_quantile(0.99, rate(diskeyval_write_duration_seconds_bucket[5m])) > 0.5
         for: 10m

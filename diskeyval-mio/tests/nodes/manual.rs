@@ -69,6 +69,14 @@ fn alerts_use_metrics_that_exist_and_the_manual_names_the_gauges() {
 }
 
 #[test]
+fn every_alert_is_in_the_table_and_no_other() {
+    let (rules, page) = (read("../deploy/alerts.yaml"), read("operations.md"));
+    let shipped: Vec<&str> = rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")).collect();
+    let section = sections(&page).into_iter().find(|part| part.starts_with("## Alerts")).expect("## Alerts");
+    assert_eq!(rows(section).flat_map(|row| quoted(first_cell(row))).collect::<Vec<_>>(), shipped);
+}
+
+#[test]
 fn every_kind_of_problem_is_in_the_table_and_no_other() {
     let cluster = diskeyval_mio::Cluster::dev(1).expect("a cluster");
     let node = cluster.leader(std::time::Duration::from_secs(60)).expect("a leader");

@@ -19,7 +19,7 @@ from pathlib import Path
 DASHBOARD = Path(__file__).parents[3] / "docs/deploy/dashboard.json"
 
 # The first query of each panel has to show something above zero, except these.
-MAY_BE_ZERO = {"Verdict", "Failed requests", "Problems and elections", "Lag in entries"}
+MAY_BE_ZERO = {"Verdict", "Failed requests", "Problems and elections", "Lag in entries", "Refused connections"}
 
 
 def free_addresses(count: int) -> list[str]:
