@@ -23,6 +23,7 @@ const LONG: &[&str] = &[
     "a-lock-after-a-stopped-clock.schedule",
     "chains-of-three-processes.schedule",
     "dropped-writes-across-transfers.schedule",
+    "lagging-member-keeps-observers.schedule",
     "many-scans-at-once.schedule",
     "removed-learners-return-together.schedule",
     "thirty-replicas-in-an-outage.schedule",
