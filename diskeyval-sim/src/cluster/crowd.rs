@@ -37,7 +37,7 @@ struct Call {
     /// `None` once the answer is checked.
     ticket: Option<Ticket>,
     began: Time,
-    /// The node to which the client was connected then, unless that node has fallen silent since.
+    /// The node to which the client was connected then, unless that node has since fallen silent, or had a slow link to the leader.
     node: Option<usize>,
 }
 
@@ -81,7 +81,9 @@ impl World<'_> {
         }
         for (place, number) in self.crowd().enumerate().take(self.fleet.crowd.calls.len()) {
             if let Some(call) = &mut self.fleet.crowd.calls[place] {
-                call.node = call.node.filter(|node| !self.nodes[*node].is_mute());
+                let has_slow_link =
+                    |node| leader.is_some_and(|(leader, _)| self.network.is_slowed(node, leader));
+                call.node = call.node.filter(|node| !self.nodes[*node].is_mute() && !has_slow_link(*node));
             }
             let last = self.fleet.crowd.calls[place];
             if let Some(call @ Call { ticket: Some(ticket), .. }) = last {

@@ -201,6 +201,11 @@ impl<T: Default> Network<T> {
         !self.routes.is_blocked(one, other) && !self.routes.is_blocked(other, one)
     }
 
+    /// Returns `true` if a fault has slowed the link between two nodes, in either direction.
+    pub(crate) fn is_slowed(&self, one: usize, other: usize) -> bool {
+        !self.routes.slower(one, other).is_zero() || !self.routes.slower(other, one).is_zero()
+    }
+
     /// Connects two endpoints without notifying them. Returns the end of the dialler.
     pub(crate) fn connect(&mut self, dialler: Party, acceptor: Party) -> End {
         let conn = self.conns.len();
