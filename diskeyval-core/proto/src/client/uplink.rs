@@ -427,10 +427,7 @@ impl Uplink {
     /// Closes a connection, and looks for another node.
     pub(crate) fn disconnect(&mut self, conn: ConnId, why: CloseReason, requests: &mut PendingRequests) {
         let Some(open) = self.open_connection(conn) else { return };
-        let text = match &why {
-            CloseReason::Goodbye(why) => why.clone(),
-            why => why.to_string(),
-        };
+        let text = describe_close(&why, open.trouble.as_deref());
         let closing = open.close(why);
         self.effects.extend(closing);
         self.find_another(conn, text, requests);
@@ -471,5 +468,27 @@ impl Uplink {
             self.effects.extend(open.flush());
         }
         self.effects.extend(self.nodes.flush());
+    }
+}
+
+/// Says why a connection ends, for the errors of calls. `trouble` is what the node last could not do.
+fn describe_close(why: &CloseReason, trouble: Option<&str>) -> String {
+    match (why, trouble) {
+        (CloseReason::Goodbye(why), _) => why.clone(),
+        // This client leaves a node that answers, but does not serve it. That node may well have a leader.
+        (CloseReason::NotServing, Some(trouble)) => trouble.into(),
+        (why, _) => why.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_was_overloaded_is_not_said_to_lack_a_leader() {
+        assert_eq!(describe_close(&CloseReason::NotServing, Some("overloaded")), "overloaded");
+        assert!(describe_close(&CloseReason::NotServing, None).contains("knows no leader"));
+        assert!(describe_close(&CloseReason::Silent, Some("overloaded")).contains("silent"));
     }
 }
