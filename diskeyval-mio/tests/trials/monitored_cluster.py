@@ -42,6 +42,7 @@ class Cluster:
         ports = free_ports(12)
         self.peers, self.monitors, self.redis = ports[:4], ports[4:8], ports[8:]
         self.nodes: dict[int, subprocess.Popen[bytes]] = {}
+        self.listed = 3
         directory.mkdir()
         self.run("secret", "secret")
 
@@ -67,7 +68,9 @@ class Cluster:
         return process
 
     def start(self, node: int, *more: str, command: list[str] | None = None) -> None:
-        names = ",".join(f"127.0.0.1:{port}" for port in self.peers)
+        # A founding waits for every listed replica, so the fourth is listed only once it has started.
+        self.listed = max(self.listed, node + 1)
+        names = ",".join(f"127.0.0.1:{port}" for port in self.peers[: self.listed])
         arguments = (
             f"node --id r{node} --discover {names} --secret-file secret --founding-grace-ms 200 --allow-client web"
             f" --data data-{node} --control {node}.sock --listen 127.0.0.1:{self.peers[node]}"
@@ -91,7 +94,10 @@ class Cluster:
         return self.ctl(node, "health", check=False).startswith("healthy")
 
     def settle(self) -> None:
-        until("all nodes are healthy", lambda: all(map(self.is_healthy, self.nodes)))
+        try:
+            until("all nodes are healthy", lambda: all(map(self.is_healthy, self.nodes)))
+        except TimeoutError as error:
+            raise TimeoutError([self.ctl(node, "health", check=False) for node in self.nodes]) from error
 
     def value(self, node: int, series: str) -> float | None:
         lines = fetch(self.monitors[node], "/metrics").splitlines()
