@@ -135,6 +135,8 @@ pub struct Server {
     answered: Vec<ClientId>,
     /// The clients for which nothing can be done until they read, and since when.
     blocked: BTreeMap<ClientId, Instant>,
+    /// The stalled clients whose sockets are tried once more, before they are disconnected.
+    suspects: Vec<ClientId>,
     /// The memory of all connections, in bytes.
     buffered: usize,
     last_request: RequestId,
@@ -166,6 +168,7 @@ impl Server {
             ready: VecDeque::new(),
             answered: Vec::new(),
             blocked: BTreeMap::new(),
+            suspects: Vec::new(),
             buffered: 0,
             last_request: RequestId::default(),
             asks: Vec::new(),
@@ -330,8 +333,11 @@ impl Server {
             while self.serve(id) {}
             self.measure(id);
         }
+        if !self.suspects.is_empty() {
+            self.give_up_suspects();
+        }
         if core::mem::take(&mut self.shared.has_lacked_room) {
-            self.give_up_stalled();
+            self.find_suspects();
         }
         self.send_due_writes();
         self.reserve();
@@ -429,19 +435,28 @@ impl Server {
         self.abort(id);
     }
 
-    /// Makes room after a refusal: aborts the connections whose memory has waited for their clients for too long.
+    /// Begins to make room after a refusal. A socket reports room only when much of its buffer is free, so a slow reader can seem
+    /// stalled. A write to each socket tells the two apart.
     #[cold]
-    fn give_up_stalled(&mut self) {
-        let is_stalled = |connection: &Connection| {
-            !connection.was_aborted
-                && connection.stalled_since.is_some_and(|since| since + MAX_BLOCKED <= self.now)
-        };
-        let stalled = self.connections.iter().filter(|(_, connection)| is_stalled(connection));
-        for id in Vec::from_iter(stalled.map(|(id, _)| *id)) {
-            self.give_up(
-                id,
-                "holds memory that others lack, and has neither read nor finished its request for 30 s",
-            );
+    fn find_suspects(&mut self) {
+        for (id, connection) in
+            self.connections.iter().filter(|(_, connection)| connection.stalled_since.is_some())
+        {
+            self.answered.push(*id);
+            if connection.is_stalled(self.now) {
+                self.suspects.push(*id);
+                self.has_changed = true;
+            }
+        }
+    }
+
+    /// Aborts the connections of the suspects whose sockets have taken nothing.
+    #[cold]
+    fn give_up_suspects(&mut self) {
+        for id in core::mem::take(&mut self.suspects) {
+            if self.connections.get(&id).is_some_and(|connection| connection.is_stalled(self.now)) {
+                self.give_up(id, "holds memory that others lack, and for 30 s has neither read nor finished its request or MULTI");
+            }
         }
     }
 

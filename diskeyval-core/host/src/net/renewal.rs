@@ -40,6 +40,8 @@ pub struct Renewal {
     hash_in_use: u128,
     /// A hash of the content of the files that was used last.
     found: u128,
+    /// When the own certificate expires, in seconds since 1970.
+    not_after: u64,
     /// The error of the last check of the files, and how many checks in a row had it.
     last_error: Option<(String, u32)>,
 }
@@ -71,7 +73,15 @@ impl Renewal {
             let (policy, found) = (policy(&secrets.issue(&own)?, &own)?, secrets.hash());
             let secret_file = matches!(secret, Secret::File(_)).then(|| secret.clone());
             return Ok((
-                Renewal { own, files: None, secret_file, hash_in_use: found, found, last_error: None },
+                Renewal {
+                    own,
+                    files: None,
+                    secret_file,
+                    hash_in_use: found,
+                    found,
+                    not_after: not_after(&policy),
+                    last_error: None,
+                },
                 policy,
             ));
         }
@@ -89,6 +99,7 @@ impl Renewal {
                 secret_file: None,
                 hash_in_use: hash(&tls),
                 found: hash(&tls),
+                not_after: not_after(&policy),
                 last_error: None,
             },
             policy,
@@ -112,6 +123,7 @@ impl Renewal {
     pub fn take(&mut self, tls: &Tls) -> Result<Policy, ConfigError> {
         let policy = policy(tls, &self.own)?;
         self.hash_in_use = hash(tls);
+        self.not_after = not_after(&policy);
         self.last_error = None;
         Ok(policy)
     }
@@ -145,10 +157,16 @@ impl Renewal {
         if matches!(self.last_error, Some((_, 2))) { found } else { Ok(None) }
     }
 
-    /// Describes why the files cannot be used, from the second failed check to the next good one.
+    /// Describes why a restart would fail: the files cannot be used, from the second failed check to the next good one, or the own
+    /// certificate has expired.
     pub(crate) fn problem(&self) -> Option<String> {
-        let (error, _) = self.last_error.as_ref().filter(|(_, times)| *times >= 2)?;
-        Some(format!("{error}, but a restart would fail"))
+        match &self.last_error {
+            Some((error, 2..)) => Some(format!("{error}, but a restart would fail")),
+            _ if self.not_after < since_1970().as_secs() => {
+                Some("the certificate of this node has expired, so new connections and a restart would fail: renew it".into())
+            }
+            _ => None,
+        }
     }
 
     fn load_files_if_changed(&mut self, known: u128) -> Result<Option<Policy>, RenewalError> {
@@ -168,6 +186,10 @@ impl Renewal {
         self.last_error = None;
         Ok(policy)
     }
+}
+
+fn not_after(policy: &Policy) -> u64 {
+    policy.status([]).own.not_after
 }
 
 fn read(files: &TlsFiles) -> Result<Tls, ConfigError> {
@@ -377,6 +399,9 @@ mod tests {
         put("key", &second.key_pem);
         assert_eq!(looks(&mut renewal), Ok(true));
         assert_eq!(renewal.problem(), None);
+        let not_after = std::mem::replace(&mut renewal.not_after, since_1970().as_secs() - 1);
+        assert!(renewal.problem().is_some_and(|why| why.contains("has expired")));
+        renewal.not_after = not_after;
         assert_eq!(looks(&mut renewal), Ok(false), "it is in force");
 
         fs::remove_file(path("ca")).expect("it is there");

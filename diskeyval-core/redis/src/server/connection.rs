@@ -196,6 +196,11 @@ impl Connection {
         self.unread.len() > SHARE || (self.is_idle() && unfinished + self.session.queued_bytes() > SHARE)
     }
 
+    /// Returns `true` if the memory of the connection has waited for its client for too long.
+    pub(super) fn is_stalled(&self, now: Instant) -> bool {
+        !self.was_aborted && self.stalled_since.is_some_and(|since| since + super::MAX_BLOCKED <= now)
+    }
+
     /// Returns whether the client has to read before there are more replies.
     pub(super) fn must_read_first(&self) -> bool {
         let is_blocked = self.parser.len() >= MAX_KEPT;

@@ -36,7 +36,10 @@ fn is_served(local: &mut LocalRedis, request: &[u8]) -> bool {
         local.server.receive(CLIENT, piece);
         local.work();
     }
-    !local.read().starts_with(b"-TRYAGAIN")
+    let is_refused = local.read().starts_with(b"-TRYAGAIN");
+    // The next turns try the sockets of silent clients, and then close them.
+    (0..2).for_each(|_| step(local));
+    !is_refused
 }
 
 #[test]
@@ -66,6 +69,24 @@ fn a_slow_reader_that_reads_stays_connected() {
         local.server.sent(HOLDER, 1);
         local.work();
     }
+    assert!(!local.server.has_ended(HOLDER));
+}
+
+#[test]
+fn a_slow_reader_stays_although_its_socket_has_not_reported_room() {
+    let mut local = small_server();
+    leave_unread(&mut local, 10);
+    set_clock(&mut local, 60_000);
+    local.server.take_answered();
+    let large = set("large", 300_000);
+    let is_tried = large.chunks(32 << 10).any(|piece| {
+        local.server.receive(CLIENT, piece);
+        step(&mut local);
+        local.server.take_answered().contains(&HOLDER)
+    });
+    assert!(is_tried && !local.server.has_ended(HOLDER));
+    local.server.sent(HOLDER, 1);
+    step(&mut local);
     assert!(!local.server.has_ended(HOLDER));
 }
 

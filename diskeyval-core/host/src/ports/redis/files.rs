@@ -86,10 +86,11 @@ impl RedisFiles {
         self.publish(&state);
     }
 
-    /// Describes the first file that cannot be used.
+    /// Describes the files that cannot be used.
     pub(crate) fn problem(&self) -> Option<String> {
-        let error = lock(&self.state).errors.first()?.clone();
-        Some(format!("{}, but a restart would fail", RenewalError::from(error)))
+        let errors = lock(&self.state).errors.clone();
+        let texts = Vec::from_iter(errors.into_iter().map(|error| RenewalError::from(error).to_string()));
+        (!texts.is_empty()).then(|| format!("{}, but a restart would fail", texts.join("; ")))
     }
 
     pub(crate) fn certificates(&self) -> Vec<CertificateStatus> {

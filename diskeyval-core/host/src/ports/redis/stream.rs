@@ -17,13 +17,21 @@ pub(super) struct Stream {
     /// Whether nothing has arrived yet.
     is_new: bool,
     is_name_taken: bool,
+    accepted_at: UnixTime,
     /// A CA that has come during the handshake. It has to accept the client before any request is read.
     new_ca: Option<Arc<dyn ClientCertVerifier>>,
 }
 
 impl Stream {
     pub(super) fn new(socket: TcpStream, tls: Option<ServerConnection>) -> Stream {
-        Stream { socket, tls: tls.map(Box::new), is_new: true, is_name_taken: false, new_ca: None }
+        Stream {
+            socket,
+            tls: tls.map(Box::new),
+            is_new: true,
+            is_name_taken: false,
+            accepted_at: UnixTime::now(),
+            new_ca: None,
+        }
     }
 
     /// Returns whether a short read shows that the socket is empty. Unix then reports the next byte.
@@ -47,7 +55,10 @@ impl Stream {
         let Some(tls) = self.tls.as_ref().filter(|tls| !tls.is_handshaking()) else { return Ok(()) };
         let Some(ca) = self.new_ca.take() else { return Ok(()) };
         let verified = match tls.peer_certificates() {
-            Some([own, intermediates @ ..]) => ca.verify_client_cert(own, intermediates, UnixTime::now()),
+            // A certificate that has expired since the handshake closes no connection, so an added CA must not either.
+            Some([own, intermediates @ ..]) => ca
+                .verify_client_cert(own, intermediates, UnixTime::now())
+                .or_else(|_| ca.verify_client_cert(own, intermediates, self.accepted_at)),
             _ => Err(rustls::Error::NoCertificatesPresented),
         };
         let refused = |error| format!("the new CA for clients refuses an open connection: {error}");
