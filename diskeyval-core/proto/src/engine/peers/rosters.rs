@@ -86,9 +86,19 @@ impl Rosters {
             .collect()
     }
 
-    /// Returns `true` if no rotation is making progress: there is none, or it stands still.
-    pub(in crate::engine) fn are_secrets_settled(&self, now: Instant) -> bool {
+    /// Returns `true` if no rotation is making progress: there is none, or it stands still. `own_secrets` are those in use now.
+    pub(in crate::engine) fn are_secrets_settled(&self, now: Instant, own_secrets: &[String]) -> bool {
+        // A list that has come since the last report is progress, too.
+        let is_known = |list: &[String]| {
+            list.is_empty() || self.rotation.fewest_users.keys().any(|known| known[..] == *list)
+        };
+        let has_known_lists = |roster: &Roster| {
+            is_known(&roster.secrets)
+                && roster.observers.iter().all(|(_, observer)| is_known(&observer.secrets))
+        };
         now.since(self.rotation.progressed_at) >= STANDSTILL_TIMEOUT
+            && is_known(own_secrets)
+            && self.peers.values().all(has_known_lists)
     }
 }
 
@@ -129,6 +139,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_first_step_of_a_rotation_is_progress_at_once() {
+        let (old, both) = (alloc::vec![String::from("a")], alloc::vec![String::from("a"), String::from("b")]);
+        let (mut rosters, later) = (Rosters::default(), Instant::ZERO + STANDSTILL_TIMEOUT);
+        rosters.rotation.update([&old].into_iter(), Instant::ZERO);
+        assert!(rosters.are_secrets_settled(later, &old));
+        assert!(!rosters.are_secrets_settled(later, &both));
+        let peer = NodeId::new("n2").expect("a name");
+        rosters.peers.insert(peer, Roster { secrets: both, ..Roster::default() });
+        assert!(!rosters.are_secrets_settled(later, &old));
+    }
+
+    #[test]
     fn a_slow_rollout_is_progress_and_scaling_is_not() {
         let (mut rosters, mut now) = (Rosters::default(), Instant::ZERO);
         let mut is_settled_with = |replicas: &str| {
@@ -136,7 +158,7 @@ mod tests {
                 replicas.split(' ').map(|list| list.chars().map(String::from).collect()).collect();
             rosters.rotation.update(lists.iter(), now);
             now = now + STANDSTILL_TIMEOUT * 2 / 3;
-            rosters.are_secrets_settled(now)
+            rosters.are_secrets_settled(now, &[])
         };
         assert_eq!(
             ["ba ba ba ba", "b ba ba ba", "b b ba ba", "b b b ba"].map(&mut is_settled_with),

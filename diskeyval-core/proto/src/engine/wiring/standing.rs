@@ -47,11 +47,15 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
         watches: engine.state.watches.len(),
         connections: [clients, observers, 0],
         volume_bytes: engine.disk.volume,
-        are_secrets_settled: reported
-            .as_ref()
-            .map_or(engine.rosters.are_secrets_settled(engine.now), |status| {
+        are_secrets_settled: reported.as_ref().map_or(
+            engine.rosters.are_secrets_settled(engine.now, &engine.own.description.secrets),
+            |status| {
+                // The member of this observer may not know its new secrets yet.
+                let own = &engine.own.description.secrets;
                 status.activity.are_secrets_settled
-            }),
+                    && (own.is_empty() || status.replicas().any(|replica| replica.secrets == *own))
+            },
+        ),
         ..Activity::default()
     };
     let mut observers =
