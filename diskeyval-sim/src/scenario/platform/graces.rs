@@ -7,6 +7,7 @@ use diskeyval_core::Part;
 
 use super::{Checked, MS, Platform, SECOND, Stop};
 use crate::schedule::steps::{Grace, VOTERS};
+use crate::trace::observe::Time;
 
 /// The time that a successor needs to find its cluster, or to link again.
 const JOINING: Duration = Duration::from_secs(5);
@@ -28,19 +29,22 @@ pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
         ending.truncate(*platform.choices.pick(&[1, 2, VOTERS, VOTERS]));
     }
     platform.world.fleet.grace = grace.real;
+    let mut back_at = platform.world.now;
     match kind {
         // A machine shuts down, and its replicas return only afterwards.
         0 if is_cut_short => platform.end_beside_a_dead_learner(&ending, false)?,
         _ if is_cut_short => platform.stop_within(&ending, SECOND)?,
         0 => platform.end_beside_a_dead_learner(&ending, true)?,
         1 => platform.end_before_successors_start(&ending, grace)?,
-        _ => platform.end_beside_paused_successors(&ending, grace)?,
+        _ => back_at = platform.end_beside_paused_successors(&ending, grace)?,
     }
     let have_exited = |platform: &mut Platform<'_, '_>| Ok(platform.have_exited(&ending));
     platform.wait(grace.deadline() + grace.handover * 2, MS * 100, "the voters end", have_exited)?;
     platform.world.fleet.grace = None;
     platform.delete_all(&ending);
     platform.add(VOTERS.saturating_sub(platform.world.running(0).len()));
+    // The time for mending begins only when the paused successors have returned.
+    platform.run_for(back_at.max(platform.world.now).since(platform.world.now))?;
     platform.mend(0)
 }
 
@@ -119,12 +123,14 @@ impl Platform<'_, '_> {
     }
 
     /// The successors are frozen or cut off just before the signal, and return one after the other, before the deadline.
-    fn end_beside_paused_successors(&mut self, ending: &[usize], grace: Grace) -> Checked {
+    /// Returns when the last one does.
+    fn end_beside_paused_successors(&mut self, ending: &[usize], grace: Grace) -> Checked<Time> {
         let count = *self.choices.pick(&[1, ending.len(), ending.len(), VOTERS]);
         let successors = self.add_learners(count)?;
         let longest = *self.choices.pick(&[SECOND * 10, SECOND * 60]);
         let (first, apart) = (self.choices.span((SECOND * 5, longest)), self.span(SECOND * 5));
         let (mut away, are_frozen) = (first, self.choices.chance(1, 2));
+        let mut back_at = self.world.now;
         for successor in successors {
             away = away.min(grace.deadline().saturating_sub(JOINING));
             if are_frozen {
@@ -132,9 +138,11 @@ impl Platform<'_, '_> {
             } else {
                 self.cut(successor, away)
             }
+            back_at = self.world.now + away;
             away += apart;
         }
         self.pause(SECOND * 2)?;
-        self.stop_within(ending, SECOND)
+        self.stop_within(ending, SECOND)?;
+        Ok(back_at)
     }
 }
