@@ -264,7 +264,10 @@ fn a_thawed_node_drops_the_requests_of_clients_that_have_left() {
     for (stream, key) in [(&mut leaves, "left"), (&mut unaccepted, "unaccepted"), (&mut waits, "waited")] {
         write!(stream, "SET {key} 1\r\n").expect("sent");
     }
-    drop((leaves, unaccepted));
+    // A process that another test is starting may hold these descriptors, too, so dropping them would not close them.
+    for stream in [leaves, unaccepted] {
+        stream.shutdown(std::net::Shutdown::Both).expect("it is connected");
+    }
     node.signal(Signal::CONT);
     assert_eq!(BufReader::new(&waits).lines().next().and_then(Result::ok).as_deref(), Some("+OK"));
     assert_eq!(ask(&mut waits, "EXISTS left unaccepted").ok().as_deref(), Some(":0"));

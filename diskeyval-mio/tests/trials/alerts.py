@@ -165,7 +165,9 @@ def real_life(cluster: Cluster, released: str) -> None:
         "scrape_configs": [{"job_name": JOB, "static_configs": targets}],
     }
     (cluster.directory / "prometheus.yml").write_text(json.dumps(config))
-    cluster.spawn("prometheus", "prometheus", "--config.file=prometheus.yml", f"--web.listen-address=127.0.0.1:{port}")
+    # The default storage may hold the cluster of an earlier run, and a new cluster id raises an alert.
+    arguments = f"--config.file=prometheus.yml --storage.tsdb.path=tsdb --web.listen-address=127.0.0.1:{port}"
+    cluster.spawn("prometheus", "prometheus", *arguments.split())
 
     def query(text: str) -> list[dict[str, object]]:
         return json.loads(fetch(port, "/api/v1/query?" + urllib.parse.urlencode({"query": text})))["data"]["result"]
