@@ -210,7 +210,6 @@ impl Node {
     }
 
     /// Returns the peers from the configuration of this node. For the present members, use [`members`](Node::members).
-    #[doc(alias = "getPeers")]
     pub fn peers(&self) -> Vec<Peer> {
         Operate::peers(&self.handle)
     }

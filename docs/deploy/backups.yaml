@@ -12,6 +12,8 @@ spec:
     runAsNonRoot: true
     runAsUser: 65532
     fsGroup: 65532
+    # The same in all pods that share a claim. Delete this on OpenShift.
+    seLinuxOptions: {level: "s0:c805,c807"}
     fsGroupChangePolicy: OnRootMismatch
     seccompProfile: {type: RuntimeDefault}
   # The first pod that mounts the claim decides its zone, and the CronJob needs it beside diskeyval-0.

@@ -55,6 +55,8 @@ spec:
         runAsNonRoot: true
         runAsUser: 65532
         fsGroup: 65532
+        # The same in all pods that share a claim. Delete this on OpenShift.
+        seLinuxOptions: {level: "s0:c805,c807"}
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       # Preferences, so that the pods also start on one machine, and on machines without a zone.
@@ -164,6 +166,8 @@ spec:
             runAsNonRoot: true
             runAsUser: 65532
             fsGroup: 65532
+            # The same in all pods that share a claim. Delete this on OpenShift.
+            seLinuxOptions: {level: "s0:c805,c807"}
             fsGroupChangePolicy: OnRootMismatch
             seccompProfile: {type: RuntimeDefault}
           affinity:

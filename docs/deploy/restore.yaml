@@ -25,6 +25,8 @@ spec:
         runAsNonRoot: true
         runAsUser: 65532
         fsGroup: 65532
+        # The same in all pods that share a claim. Delete this on OpenShift.
+        seLinuxOptions: {level: "s0:c805,c807"}
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       containers:

@@ -9,7 +9,7 @@ pub(crate) mod inbox;
 pub(crate) mod local_reads;
 pub(crate) mod memory;
 pub(crate) mod node_state;
-mod overrides;
+pub(crate) mod overrides;
 mod problem_log;
 pub(crate) mod recorders;
 pub(crate) mod start;

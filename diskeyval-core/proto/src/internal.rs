@@ -24,11 +24,11 @@ pub use crate::explain::problems::{Problem, ProblemKind, problems, tolerated_fai
 pub use crate::fleet::founding::FORGETS_CLUSTER;
 pub use crate::io::LockEntry;
 use crate::io::{Answer, Request};
-use crate::kv::{Backup, View};
 pub use crate::kv::{
-    BackupSummary, BackupVerifier, JournalPage, JournalScope, Key, Pairs, Step, StepKind, Usage, is_lock_key,
-    owned,
+    BYTES_FOLLOW_BACKUP, BackupSummary, BackupVerifier, JournalPage, JournalScope, Key, Pairs, Step,
+    StepKind, Usage, is_lock_key, owned,
 };
+use crate::kv::{Backup, View};
 pub use crate::mutants::Mutant;
 pub use crate::small::{SmallMap, SmallSet, SmallSort};
 pub use crate::store::superblock::node_of_superblock;
@@ -115,6 +115,7 @@ extend!(ClientSettingsExt for ClientSettings {
 
 extend!(ConfigExt for Config {
     fn warnings_mut(&mut self) -> &mut Vec<alloc::string::String> { &mut self.warnings }
+    fn likely_mistakes(&self) -> Vec<alloc::string::String> { self.likely_mistakes() }
     fn variables(&self) -> &options::variables::Variables { &self.variables }
 });
 
@@ -223,3 +224,8 @@ extend!(ViewExt for View {
     fn bytes_of(&self, key: &[u8], value: &[u8]) -> usize { self.bytes_of(key, value) }
     fn usage(&self) -> Usage { self.usage }
 });
+
+/// Returns `true` for a character that logs and listings escape.
+pub fn needs_escape(char: char) -> bool {
+    crate::text::needs_escape(char)
+}

@@ -8,7 +8,7 @@ use core::fmt::Write;
 /// Escapes bytes as text without line breaks and control characters. Different bytes give different text.
 ///
 /// UTF-8 text is unchanged, except for these: a backslash becomes `\\`; a line feed, carriage return and tab become `\n`, `\r`
-/// and `\t`; each byte of other control characters, and of invalid UTF-8, becomes `\xNN`.
+/// and `\t`; each byte of other control characters, of those that reorder text (such as U+202E), and of invalid UTF-8, becomes `\xNN`.
 pub fn escape(bytes: &[u8]) -> String {
     let mut shown = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {
@@ -75,12 +75,19 @@ pub fn breaks_line(char: char) -> bool {
     char.is_control() || matches!(char, '\u{2028}' | '\u{2029}')
 }
 
+/// Returns `true` for a character that breaks a line, or that makes a terminal show other text in another order (`Bidi_Control` in
+/// Unicode). With such a character, one key can look like another.
+pub(crate) fn needs_escape(char: char) -> bool {
+    breaks_line(char)
+        || matches!(char, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
 fn push(shown: &mut String, char: char) {
     match char {
         '\n' => shown.push_str("\\n"),
         '\r' => shown.push_str("\\r"),
         '\t' => shown.push_str("\\t"),
-        _ if breaks_line(char) => hex(shown, char.encode_utf8(&mut [0; 4]).as_bytes()),
+        _ if needs_escape(char) => hex(shown, char.encode_utf8(&mut [0; 4]).as_bytes()),
         _ => shown.push(char),
     }
 }
@@ -106,6 +113,18 @@ mod tests {
         assert_eq!(escape(b"\0\x1b[2J\x7f"), r"\x00\x1b[2J\x7f");
         assert_eq!(escape(b"\xff\xc3("), r"\xff\xc3(");
         assert_eq!(escape("\u{85}\u{2028}".as_bytes()), r"\xc2\x85\xe2\x80\xa8");
+    }
+
+    #[test]
+    fn characters_that_reorder_text_are_escaped_and_letters_of_any_direction_are_not() {
+        let key = "a\u{202e}txt.exe\u{2069}\u{200f}";
+        let shown = r"a\xe2\x80\xaetxt.exe\xe2\x81\xa9\xe2\x80\x8f";
+        assert_eq!([escape(key.as_bytes()), one_line(key)], [shown; 2]);
+        assert_eq!(unescape(shown), Some(key.into()));
+        // Persian and emoji need the joiners.
+        for text in ["שלום", "می\u{200c}خواهم", "👩\u{200d}💻"] {
+            assert_eq!(escape(text.as_bytes()), text);
+        }
     }
 
     #[test]

@@ -47,7 +47,7 @@ pub use config::{
     Address, ClientAccess, ClientConfig, ClientSettings, Config, Discovery, Limits, MAX_CLUSTER_NAME,
     MAX_MEMBERS, Peer, Persistence, Redis, RedisTls, Secret, Settings, Tls, TlsFiles,
 };
-pub(crate) use config::{MAX_BATCH, MAX_FRAME, StorageKind};
+pub(crate) use config::{CLUSTER_OF_ALONE, ID_OF_ALONE, MAX_BATCH, MAX_FRAME, StorageKind};
 pub(crate) use config::{SILENT_GRACE_FACTOR, default_handover, is_machine, is_zone};
 pub(crate) use entry::{Content, Entry, Genesis, Owner, Payload, SessionId, Write};
 pub use error::{

@@ -1,6 +1,7 @@
 //! Replies are compared with those of a real Redis, which are recorded in `tests/`.
 //!
-//! With `DISKEYVAL_REDIS=HOST:PORT`, the recorded ones are compared with those of that server (add `--test-threads 1`).
+//! With `DISKEYVAL_REDIS=HOST:PORT`, the recorded ones are compared with those of that server (add `--test-threads 1`, and
+//! name the tests of its version).
 //! **It loses all its keys.** With `UPDATE=1` as well, the files are written anew.
 
 mod contention;
@@ -178,6 +179,35 @@ fn as_text(all: &[Recorded]) -> String {
 #[test]
 fn replies_are_those_of_redis() {
     compare_with_redis("replies.txt");
+}
+
+/// Recorded from Valkey 9.1.
+#[test]
+fn comparisons_reply_as_in_valkey() {
+    compare_with_redis("replies-of-valkey-9.txt");
+}
+
+/// Recorded from Redis 8.8.
+#[test]
+fn comparisons_reply_as_in_redis_8() {
+    compare_with_redis("replies-of-redis-8.txt");
+}
+
+#[test]
+fn a_lock_that_has_passed_on_since_it_was_read_is_neither_renewed_nor_released() {
+    for (line, reply) in
+        [("SET k a IFEQ a PX 9000", "$-1\r\n"), ("DELIFEQ k a", ":0\r\n"), ("DELEX k IFEQ a", ":0\r\n")]
+    {
+        let mut local = LocalRedis::default();
+        ask(&mut local, &request("SET k a NX PX 9000"));
+        local.server.receive(CLIENT, &request(line));
+        // It reads the key, and is then about to commit.
+        step(&mut local);
+        local.write(Op::set("k", "b").into());
+        local.work();
+        assert_eq!(local.read(), reply.as_bytes());
+        expect(&mut local, &[("GET k", "$1\r\nb"), ("TTL k", ":-1")]);
+    }
 }
 
 fn compare_with_redis(file: &str) {

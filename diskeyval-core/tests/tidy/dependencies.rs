@@ -161,6 +161,7 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
             "record",
             "offline",
             "store",
+            "text",
             "tls",
             "transport",
             "types",

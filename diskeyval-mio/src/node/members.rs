@@ -118,6 +118,7 @@ impl Node {
     /// # Errors
     /// [`Error::Refused`] if the node has stopped.
     #[doc(alias = "member_list")]
+    #[doc(alias = "getPeers")]
     pub fn members(&self) -> Result<Vec<MemberStatus>, Error> {
         wait(self.handle.members())
     }

@@ -167,7 +167,9 @@ impl<K> Store<K> {
     ///
     /// An overloaded cluster slows the load down. It ends the load only if it takes no write for 30 s.
     ///
-    /// Revisions are new, so fencing tokens of the former cluster do not compare with those of this one.
+    /// Revisions are new, so **fencing tokens can go back**, and a system that checks them would then reject every holder. Reset the
+    /// highest token there, or give the nodes lasting disks, and use `restore`. The node logs a warning if the revision of the backup
+    /// is above that of the cluster.
     ///
     /// # Errors
     /// [`Refusal::NotEmpty`](crate::Refusal::NotEmpty), or as [`set`](crate::Node::set). Some keys may have been written then: clear the store before you try again.

@@ -41,3 +41,4 @@ mod signals;
 mod states;
 mod troubles;
 mod undo;
+mod warnings;

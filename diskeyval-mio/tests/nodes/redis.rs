@@ -94,6 +94,54 @@ fn secure_with(
 }
 
 #[test]
+fn a_lock_is_renewed_and_released_without_a_script_through_a_failover() {
+    let cluster = diskeyval_mio::Cluster::dev_with(3, |mut config: Config| {
+        config.redis = Redis::listen("127.0.0.1", 0).ok();
+        config
+    });
+    let cluster = cluster.expect("a cluster");
+    let leader = cluster.leader(AGES).expect("a leader").clone();
+    let other =
+        (0..3).map(|which| cluster.node(which)).find(|node| node.id() != leader.id()).expect("a follower");
+    // Returns the first reply with a known outcome, and whether an earlier try may have taken effect.
+    let tried = |node: &diskeyval_mio::Node, request: &str| {
+        let (mut reply, mut is_in_doubt) = (String::new(), false);
+        until(request, || {
+            let asked = connect(node.redis_addr().expect("a port").port())
+                .and_then(|mut stream| ask(&mut stream, request));
+            reply = asked.unwrap_or_else(|_| "-UNKNOWN".into());
+            is_in_doubt |= reply.starts_with("-UNKNOWN");
+            !reply.starts_with("-UNKNOWN") && !reply.starts_with("-TRYAGAIN")
+        });
+        (reply, is_in_doubt)
+    };
+    let expect = |node: &diskeyval_mio::Node, request: &str, expected: &str| {
+        let (reply, is_in_doubt) = tried(node, request);
+        assert!(reply == expected || is_in_doubt, "{request}: {reply}");
+    };
+    for lock in ["a", "b"] {
+        expect(&leader, &format!("SET {lock} mine NX PX 600000"), "+OK");
+    }
+    assert_eq!(tried(&leader, "SET a mine IFEQ mine PX 700000").0, "+OK");
+    leader.end();
+
+    for request in ["SET a yours NX PX 1000", "SET a yours IFEQ yours PX 1000"] {
+        assert_eq!(tried(other, request).0, "$-1");
+    }
+    for request in ["DELIFEQ a yours", "DELEX b IFEQ yours"] {
+        assert_eq!(tried(other, request).0, ":0");
+    }
+    assert_eq!(tried(other, "SET a mine IFEQ mine PX 9000000").0, "+OK");
+    let left: u64 = tried(other, "TTL a").0[1..].parse().expect("seconds");
+    assert!(left > 700, "{left}");
+    assert_eq!(tried(other, "EXISTS a b").0, ":2");
+    expect(other, "DELIFEQ a mine", ":1");
+    expect(other, "DELEX b IFEQ mine", ":1");
+    assert_eq!(tried(other, "EXISTS a b").0, ":0");
+    assert_eq!(tried(other, "SET a mine IFEQ mine PX 1000").0, "$-1");
+}
+
+#[test]
 fn tls_and_passwords_that_change() {
     let (dir, [own, port]) = (Scratch::with_certs(&["n1", "n2"]), ports());
     let (users, ca, address) = (dir.file("users"), dir.file("ca.pem"), format!("127.0.0.1:{port}"));

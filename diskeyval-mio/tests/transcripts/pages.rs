@@ -7,7 +7,7 @@ use std::process::Command;
 
 use crate::common::dev::Dev;
 use crate::common::replicas::{replica, scratch};
-use crate::common::{diskeyval, ports};
+use crate::common::{diskeyval, ports, text};
 use crate::reader::{Reader, steps};
 
 #[test]
@@ -37,9 +37,17 @@ fn the_transcripts_of_the_manual_are_true() {
 #[test]
 fn a_cluster_with_a_secret_lets_a_client_in() {
     let (dir, [port]) = (scratch(), ports());
-    let mut node = replica(&dir, &[port], port, &["--voters", "1", "--allow-client", "web"]);
-    node.set("serves", "yes");
     let page = include_str!("../../../docs/src/clients.md").replace(":8050", &format!(":{port}"));
+    let rule = page
+        .split([' ', '\n'])
+        .find(|word| word.starts_with("--allow-client=app="))
+        .expect("the rule for locks");
+    let rules =
+        text(&Command::new("bash").args(["-c", &format!("echo {rule}")]).output().expect("bash").stdout);
+    let options: Vec<&str> =
+        ["--voters", "1", "--allow-client", "web"].into_iter().chain(rules.split_whitespace()).collect();
+    let mut node = replica(&dir, &[port], port, &options);
+    node.set("serves", "yes");
     Reader::new("clients.md", &page, Command::new("sh").current_dir(dir.path())).follow_all();
 }
 

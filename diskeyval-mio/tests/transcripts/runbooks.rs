@@ -10,7 +10,7 @@ use rustix::process::Signal;
 
 use crate::common::redis::{ask, connect};
 use crate::common::replicas::{replica, scratch, settle};
-use crate::common::{Node, Scratch, ports, run, text, until};
+use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
 use crate::reader::Reader;
 
 /// Opens a section of the runbooks, with a shell at the first replica.
@@ -167,8 +167,14 @@ fn a_wrong_deletion_is_undone_with_the_values_that_the_backup_lacks() {
     fleet.has_everywhere(&settings);
     runbook.follow_all();
 
-    fleet.runbook("Restore some keys").follow_all();
+    let mut runbook = fleet.runbook("Restore some keys");
+    (0..2).for_each(|_| runbook.follow());
     fleet.has_everywhere(&saved);
+
+    fleet.ctl(0, &["delete", "config/app/007"]);
+    fleet.ctl(0, &["set", "config/app/008", "newer"]);
+    runbook.follow_all();
+    fleet.has_everywhere(&saved.replace("\"blue 8\"", "\"newer\""));
 }
 
 #[test]
@@ -184,6 +190,33 @@ fn all_replicas_are_lost() {
     runbook.follow_all();
     settle(&mut fleet.nodes);
     fleet.has_everywhere(&settings);
+}
+
+#[test]
+fn a_node_that_ran_alone_grows_into_three_replicas() {
+    let mut fleet = Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports(), more: &[] };
+    let alone = fleet.dir.file("alone");
+    let start_alone = || {
+        let mut node =
+            Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", &alone]));
+        node.set("greeting", "hello");
+        node
+    };
+    start_alone().quits();
+    for options in [&["--data", &alone][..], &["--data", &alone, "--id", "n1"]] {
+        let mut refused = replica(&fleet.dir, &fleet.ports, fleet.ports[0], options);
+        assert!(refused.error("error: ").contains("`diskeyval ctl backup FILE`"));
+        assert_eq!(refused.ended().code(), Some(2));
+    }
+
+    let mut node = start_alone();
+    let mut runbook = fleet.runbook("Grow from `--alone` to three replicas");
+    (0..3).for_each(|_| runbook.follow());
+    assert_eq!(node.ended().code(), Some(0));
+    fleet.nodes = (0..3).map(|which| fleet.replica(which)).collect();
+    runbook.follow_all();
+    settle(&mut fleet.nodes);
+    (0..3).for_each(|which| assert_eq!(fleet.ctl(which, &["get", "greeting"]), "value hello\n"));
 }
 
 #[test]

@@ -139,6 +139,7 @@ impl Node {
     /// # Cancellation
     /// Dropping the future changes nothing.
     #[doc(alias = "member_list")]
+    #[doc(alias = "getPeers")]
     pub async fn members(&self) -> Result<Vec<MemberStatus>, Error> {
         self.handle.members().await
     }

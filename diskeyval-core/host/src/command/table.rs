@@ -58,7 +58,9 @@ pub(super) static TABLE: &[Row] = &[
         .notes("SECONDS, but at least 2, is also the TTL: the lock is lost if its holder cannot renew it for so long; \
             with a program and its arguments after SECONDS, `ctl` and `client` hold the lock while that runs"),
     row("unlock K", Locks, AnyWrites, "releases the lock K", "ok TOKEN",
-        Action::Request(|given| Ok(Request::Unlock { name: given.bytes(0) }))),
+        Action::Request(|given| Ok(Request::Unlock { name: given.bytes(0) })))
+        .notes("the node holds the lock, so any caller of this node releases it, also one that was refused; in a script, prefer \
+            `lock K SECONDS COMMAND`, or release only your own lock with `unlock --force K TOKEN`"),
     row("locks", Locks, AnyReads, "holders and waiters of all locks", "JSON",
         Action::Command(|_| Ok(Command::Locks))),
     row("unlock --force K [TOKEN]", Locks, AnyWrites, "takes the lock K from its holder", "ok TOKEN HOLDER",
@@ -96,7 +98,8 @@ pub(super) static TABLE: &[Row] = &[
     row("import --between REVISION UNTIL FILE [--dry-run]", Moving, AnyWrites, "sets only the keys whose last write lies in that range", "ok REVISION COUNT",
         Action::Caller(for_callers::import_between))
         .notes("FILE comes from `diskeyval backup export`; the range begins after REVISION, and includes UNTIL; no key is created or \
-            deleted; --dry-run lists the keys that would be set, each after the revision of its last write"),
+            deleted; stderr says how many keys stay absent or keep another value; --dry-run lists those there, and on stdout the keys \
+            that would be set, each after the revision of its last write; sort the file, or this is slow"),
     row("quoted COMMAND \"K\"", Keys, AnyReads, "in a line: a command with K as a JSON string", "as COMMAND",
         Action::Request(|_| Err(QUOTED.into()))),
     row("state", Prefixes, OperatorReads, "all keys and values as this node knows them", "JSON",

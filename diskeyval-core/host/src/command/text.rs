@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use diskeyval_proto::text::breaks_line;
+use diskeyval_proto::internal::needs_escape;
 pub use diskeyval_proto::text::escape;
 pub use diskeyval_proto::text::name;
 pub use diskeyval_proto::text::named;
@@ -14,17 +14,17 @@ pub(super) fn quoted(bytes: &[u8]) -> String {
     json_line(serde_json::Value::from(name(bytes)).to_string())
 }
 
-/// Escapes everything in one-line JSON that could break the line or move the cursor. Such characters occur
+/// Escapes everything in one-line JSON that could break the line, move the cursor or reorder text. Such characters occur
 /// only in strings.
 pub fn json_line(json: String) -> String {
-    if !json.contains(breaks_line) {
+    if !json.contains(needs_escape) {
         return json;
     }
     let mut line = String::with_capacity(json.len() + 16);
     for char in json.chars() {
         match char {
             // Writing to a string cannot fail.
-            _ if breaks_line(char) => drop(write!(line, "\\u{:04x}", u32::from(char))),
+            _ if needs_escape(char) => drop(write!(line, "\\u{:04x}", u32::from(char))),
             _ => line.push(char),
         }
     }
@@ -40,6 +40,7 @@ mod tests {
         let told = |bytes| json_line(serde_json::to_string(&name(bytes)).expect("JSON"));
         assert_eq!(told(b"a\\b\n"), r#""a\\b\n""#);
         assert_eq!(told("\u{7f}\u{85}\u{2028}".as_bytes()), r#""\u007f\u0085\u2028""#);
+        assert_eq!(told("a\u{202e}b".as_bytes()), r#""a\u202eb""#);
         assert_eq!(told(b"\xff\\"), r#""\\xff\\\\""#);
     }
 }

@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{BackupSummary, BackupVerifier};
+use diskeyval_proto::internal::{BYTES_FOLLOW_BACKUP, BackupSummary, BackupVerifier};
 use diskeyval_proto::{Backup, BackupReader, BackupStream, BadBackup, Error, Fault};
 
 use crate::StartError;
@@ -58,6 +58,13 @@ impl fmt::Display for BackupError {
                     _ => "check the path",
                 };
                 write!(f, "{path}: {source}; {remedy}")
+            }
+            BackupError::Damaged { path, source: BadBackup { at, why } } if why == BYTES_FOLLOW_BACKUP => {
+                write!(
+                    f,
+                    "{}: {why}, perhaps a message from stderr; the backup is the first {at} bytes, so copy them with `head -c {at}`",
+                    path.display()
+                )
             }
             BackupError::Damaged { path, source } => {
                 write!(f, "{}: {source}; use another copy or an older backup", path.display())

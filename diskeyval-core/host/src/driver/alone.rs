@@ -10,6 +10,9 @@ use tracing::{info, warn};
 use crate::net::discovery::stored_id;
 use crate::{StartError, log, new_secret};
 
+/// The same options serve in production and on a laptop, so those of a cluster are no error here.
+const IGNORED: &str = "it ignores `listen`, its id, secrets and the rules for remote clients, and all its ports are on loopback";
+
 /// Removes all that leads to a cluster from a configuration, and gives it a secret that nobody else has. May block.
 pub(super) fn isolate(config: &mut Config, local_addr: SocketAddr) -> Result<(), StartError> {
     if !local_addr.ip().to_canonical().is_loopback() {
@@ -28,9 +31,9 @@ pub(super) fn isolate(config: &mut Config, local_addr: SocketAddr) -> Result<(),
         return Err(StartError::Directory { path: kept.dir.clone().into(), source: io::Error::other(why) });
     }
     if names_a_cluster {
-        warn!(target: log::START, %node, "this node runs alone, and shares no data with the configured cluster: use `alone` only for development");
+        warn!(target: log::START, %node, "this node runs alone, and shares no data with the configured cluster: use `alone` only for development; {IGNORED}");
     } else {
-        info!(target: log::START, %node, "this node runs alone, for development");
+        info!(target: log::START, %node, "this node runs alone, for development; {IGNORED}");
     }
     Ok(())
 }

@@ -1,10 +1,10 @@
-//! Finds the variables that a program has read, and has then overridden in its code.
+//! Finds options that were given, but that the code of a program or a file has overridden.
 
 use std::collections::BTreeSet;
 use std::slice;
 
 use diskeyval_proto::internal::ConfigExt;
-use diskeyval_proto::internal::options::{Given, apply, variables::name_of};
+use diskeyval_proto::internal::options::{Given, apply, values, variables::name_of};
 use diskeyval_proto::{Config, Discovery};
 use serde_json::Value;
 
@@ -17,10 +17,27 @@ pub(super) fn overridden_variables(config: &Config) -> BTreeSet<String> {
     overridden.map(|one| name_of(one.option.name())).collect()
 }
 
-/// Returns `true` if applying an option again adds nothing to a configuration.
 fn is_in_force(option: &Given, config: &Config) -> bool {
-    let (mut again, json) =
-        (config.clone(), |config: &Config| serde_json::to_value(config).unwrap_or_default());
+    is_applied(option, config) && !is_off_in_vain(option, config)
+}
+
+/// Returns `true` for a switch that is given as `false`, but is on in a configuration. Such a value never turns anything off.
+pub fn is_off_in_vain(option: &Given, config: &Config) -> bool {
+    let is_off = option.option.value().is_none() && values::switch(&option.value) == Ok(false);
+    match option.option.name() {
+        _ if !is_off => false,
+        // Applying this switch also changes the id.
+        "alone" => config.alone,
+        // A node that runs alone takes this switch without discovery, and so without a change.
+        "temporary" if config.discovery.is_none() => false,
+        _ => is_applied(&Given { value: "true".into(), ..option.clone() }, config),
+    }
+}
+
+/// Returns `true` if applying an option again adds nothing to a configuration.
+fn is_applied(option: &Given, config: &Config) -> bool {
+    let json = |config: &Config| serde_json::to_value(config).unwrap_or_default();
+    let mut again = config.clone();
     apply(&mut again, slice::from_ref(option)).is_empty() && contains(&json(config), &json(&again))
 }
 
@@ -48,6 +65,7 @@ mod tests {
                 ("DISKEYVAL_ALLOW_CLIENT", "web,jobs"),
                 ("DISKEYVAL_HEARTBEAT_MS", "50"),
                 ("DISKEYVAL_REDIS_TLS", "true"),
+                ("DISKEYVAL_TEMPORARY", "false"),
             ];
             Vec::from_iter(overridden_variables(&code(Config::from_variables(variables).expect("valid"))))
         };
@@ -57,6 +75,7 @@ mod tests {
             overridden(|config| config.persist("data").secret("two")),
             ["DISKEYVAL_DATA", "DISKEYVAL_SECRET"]
         );
+        assert_eq!(overridden(Config::temporary), ["DISKEYVAL_TEMPORARY"]);
         let by_fields = |mut config: Config| {
             config.heartbeat *= 2;
             config.clients.pop();

@@ -166,7 +166,7 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
         config.host = local_addr.ip().to_string();
     }
     crate::choose_id(config)?;
-    for warning in std::mem::take(config.warnings_mut()) {
+    for warning in std::mem::take(config.warnings_mut()).into_iter().chain(config.likely_mistakes()) {
         warn!(target: log::START, node = %config.node_id, "{warning}");
     }
     if let Some(discovery) = &mut config.discovery {

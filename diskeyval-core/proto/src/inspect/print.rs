@@ -6,6 +6,7 @@ use bytes::Bytes;
 
 use super::{Said, What};
 use crate::raft::{DurableMessage, LeaderMessage, Received};
+use crate::text::needs_escape;
 use crate::transport::{Frame, Hello, Service};
 use crate::types::{Command, Entry, Expect, Incarnation, NodeId};
 
@@ -34,10 +35,10 @@ struct OneLine<'f, 'o>(&'f mut Formatter<'o>);
 
 impl Write for OneLine<'_, '_> {
     fn write_str(&mut self, text: &str) -> Result {
-        if !text.contains(char::is_control) {
+        if !text.contains(needs_escape) {
             return self.0.write_str(text);
         }
-        text.chars().try_for_each(|c| match c.is_control() {
+        text.chars().try_for_each(|c| match needs_escape(c) {
             true => write!(self.0, "{}", c.escape_default()),
             false => self.0.write_char(c),
         })

@@ -24,6 +24,9 @@ use date::{Date, HEADER};
 /// The largest size of a chunk of a backup in bytes.
 const MAX_CHUNK_BYTES: usize = 256 << 10;
 
+/// The [reason](BadBackup::why) for a file whose only fault is that it goes on after the backup. It has another remedy than damage.
+pub const BYTES_FOLLOW_BACKUP: &str = "other bytes follow a whole backup";
+
 /// A backup in the making: an iterator of its bytes. The state is frozen at one revision, while writes continue.
 #[doc(alias = "snapshot")]
 #[must_use = "a backup is made while its chunks are taken"]
@@ -217,6 +220,8 @@ struct Dated<D> {
 trait Decode {
     fn push(&mut self, bytes: &[u8]) -> Result<(), NotASnapshot>;
     fn read_bytes(&self) -> u64;
+    /// Returns `true` once a whole snapshot was read, and its checksum has matched.
+    fn is_done(&self) -> bool;
 }
 
 impl Decode for Decoder {
@@ -227,6 +232,10 @@ impl Decode for Decoder {
     fn read_bytes(&self) -> u64 {
         self.read_bytes()
     }
+
+    fn is_done(&self) -> bool {
+        self.is_done()
+    }
 }
 
 impl Decode for Verifier {
@@ -236,6 +245,10 @@ impl Decode for Verifier {
 
     fn read_bytes(&self) -> u64 {
         self.read_bytes()
+    }
+
+    fn is_done(&self) -> bool {
+        self.finish().is_some()
     }
 }
 
@@ -329,6 +342,7 @@ impl<D: Decode> Dated<D> {
     fn decode(&mut self, bytes: &[u8]) -> Result<(), BadBackup> {
         self.decoder.push(bytes).map_err(|why| {
             let why = match why {
+                _ if self.decoder.is_done() => BYTES_FOLLOW_BACKUP.into(),
                 NotASnapshot::Newer(_) => format!("{why}, which only a later version of diskeyval reads"),
                 NotASnapshot::Malformed | NotASnapshot::Changed => why.to_string(),
             };

@@ -22,7 +22,9 @@ mod snapshot;
 mod view;
 
 pub use crate::types::lock_key::is_lock_key;
-pub use backup::{Backup, BackupReader, BackupStream, BackupSummary, BackupVerifier, BadBackup};
+pub use backup::{
+    BYTES_FOLLOW_BACKUP, Backup, BackupReader, BackupStream, BackupSummary, BackupVerifier, BadBackup,
+};
 pub(crate) use clients::CLIENT_WINDOW;
 pub(crate) use expiries::{Expiries, MAX_EXPIRED_PER_TICK};
 pub(crate) use growth::Growth;

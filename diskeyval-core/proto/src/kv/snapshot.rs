@@ -390,6 +390,11 @@ impl Decoder {
         self.read_bytes
     }
 
+    /// Returns `true` if the snapshot is complete.
+    pub(crate) fn is_done(&self) -> bool {
+        matches!(self.reading, Reading::Done(_))
+    }
+
     /// Returns the snapshot if it is complete.
     pub(crate) fn finish(self) -> Result<Snapshot, NotASnapshot> {
         match self.reading {

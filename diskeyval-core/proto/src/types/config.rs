@@ -7,6 +7,7 @@ mod clients;
 mod discovery;
 mod limits;
 mod members;
+mod mistakes;
 pub mod options;
 #[cfg(feature = "paths")]
 mod paths;
@@ -23,6 +24,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::types::{ConfigError, Level, NodeId, ProgramVersion};
 pub use address::Address;
 pub use alone::without_cluster;
+pub(crate) use alone::{CLUSTER as CLUSTER_OF_ALONE, ID as ID_OF_ALONE};
 pub use clients::{ClientAccess, ClientConfig, ClientSettings};
 pub use discovery::Discovery;
 pub(crate) use discovery::{default_handover, is_machine, is_zone};
@@ -424,7 +426,8 @@ impl Config {
         }
         secret::check_alone(self.tls_from.as_ref(), self.tls.is_some() || self.tls_files.is_some())?;
         self.discovery.iter().try_for_each(|discovery| discovery.check(self))?;
-        self.limits.check()?;
+        let limits = self.limits.with_room_for_largest_write();
+        limits.check()?;
         let compact_every = self.persistence.as_ref().map_or(default::compact_every(), |p| p.compact_every);
         if !(MIN_COMPACT_EVERY..=MAX_COMPACT_EVERY).contains(&compact_every) {
             return Err(ConfigError::BadLimit {
@@ -469,7 +472,7 @@ impl Config {
             compact_every,
             hold_level: self.hold_level,
             clients: self.clients.clone(),
-            limits: self.limits.fitted(),
+            limits: limits.fitted(),
             version: ProgramVersion::default(),
             highest_protocol: None,
             applies_later: false,
@@ -675,6 +678,27 @@ mod tests {
         let mut shallow = three();
         shallow.limits.send_buffer = 4 * shallow.limits.append_window - 1;
         assert!(matches!(shallow.validate(), Err(ConfigError::BadLimit { limit: "sendBuffer", .. })));
+    }
+
+    #[test]
+    fn a_larger_value_raises_the_window_and_the_buffer_unless_they_were_changed() {
+        let with = |change: fn(&mut Limits)| {
+            let mut config = three();
+            config.limits.max_value = 8 << 20;
+            change(&mut config.limits);
+            config.validate().map(|settings| {
+                [settings.limits.append_window, settings.limits.send_buffer].map(|bytes| bytes >> 20)
+            })
+        };
+        assert_eq!(with(|_| {}), Ok([16, 64]));
+        assert_eq!(with(|limits| limits.append_window = 32 << 20), Ok([32, 128]));
+        assert_eq!(with(|limits| limits.max_value = 1), Ok([4, 16]));
+        let narrow = with(|limits| limits.append_window = 8 << 20);
+        assert!(matches!(narrow, Err(ConfigError::BadLimit { limit: "appendWindow", .. })));
+        let shallow = with(|limits| limits.send_buffer = 32 << 20);
+        assert!(matches!(shallow, Err(ConfigError::BadLimit { limit: "sendBuffer", .. })));
+        let huge = with(|limits| limits.max_value = usize::MAX);
+        assert!(matches!(huge, Err(ConfigError::BadLimit { limit: "maxValue", .. })));
     }
 
     #[test]

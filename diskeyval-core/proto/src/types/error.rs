@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::time::Duration;
 
-use crate::types::{Address, FileName, Index, NodeId};
+use crate::types::{Address, CLUSTER_OF_ALONE, FileName, ID_OF_ALONE, Index, NodeId};
 pub use doubt::Doubt;
 pub use hindrance::Hindrance;
 pub(crate) use link::PUT_BACK;
@@ -405,9 +405,25 @@ impl fmt::Display for Damage {
     }
 }
 
+/// The way from a node that runs alone to a cluster.
+const GROW: &str = "To take the keys of a node that runs alone to a cluster, run `diskeyval ctl backup FILE` at that node, \
+    and `diskeyval restore --from FILE --id n1 --data DIR` into a new directory";
+
 impl fmt::Display for StorageFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            StorageFault::OtherNode { ours, theirs } if theirs.as_str() == ID_OF_ALONE => {
+                write!(
+                    f,
+                    "the directory belongs to node {theirs}, and this is {ours}: give each node its own. {GROW}"
+                )
+            }
+            StorageFault::OtherCluster { ours, theirs } if theirs == CLUSTER_OF_ALONE => {
+                write!(
+                    f,
+                    "the directory belongs to {theirs}, and this node is of the cluster {ours:?}. {GROW}"
+                )
+            }
             StorageFault::OtherNode { ours, theirs } => {
                 write!(
                     f,

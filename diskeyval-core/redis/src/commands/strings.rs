@@ -34,11 +34,43 @@ pub(super) fn mget(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     ))
 }
 
+/// A condition on the value of a string.
+#[derive(Clone, Copy, Debug)]
+enum Comparison<'w> {
+    /// `IFEQ`, which an absent key fails.
+    Equal(&'w Bytes),
+    /// `IFNE`, which an absent key meets.
+    Different(&'w Bytes),
+}
+
+impl<'w> Comparison<'w> {
+    /// Reads an option in upper case, with the word after it. Returns `None` if it is no comparison.
+    fn parse(option: &[u8], value: &'w Bytes) -> Result<Option<Comparison<'w>>, Failure> {
+        match option {
+            b"IFEQ" => Ok(Some(Comparison::Equal(value))),
+            b"IFNE" => Ok(Some(Comparison::Different(value))),
+            b"IFDEQ" | b"IFDNE" => {
+                Err("ERR digests are not supported: compare the value itself, with IFEQ or IFNE".into())
+            }
+            _ => Ok(None),
+        }
+    }
+
+    fn holds(self, present: Option<&Bytes>) -> bool {
+        match self {
+            Comparison::Equal(value) => present == Some(value),
+            Comparison::Different(value) => present != Some(value),
+        }
+    }
+}
+
 /// The options of `SET`.
 #[derive(Clone, Copy, Debug, Default)]
-struct Options {
+struct Options<'w> {
     /// Whether the key must exist, or must not.
     exists: Option<bool>,
+    /// It excludes `exists`.
+    comparison: Option<Comparison<'w>>,
     returns: bool,
     keeps_time: bool,
     end: Option<NewExpiry>,
@@ -46,8 +78,8 @@ struct Options {
     is_absolute: bool,
 }
 
-impl Options {
-    fn parse(mut words: &[Bytes], shared: &Shared) -> Result<Options, Failure> {
+impl<'w> Options<'w> {
+    fn parse(mut words: &'w [Bytes], shared: &Shared) -> Result<Options<'w>, Failure> {
         let mut options = Options::default();
         while let [option, rest @ ..] = words {
             words = rest;
@@ -58,13 +90,22 @@ impl Options {
                 b"GET" => options.returns = true,
                 b"KEEPTTL" if options.end.is_none() => options.keeps_time = true,
                 other => {
-                    let unit = Unit::of_option(other).filter(|_| !has_time).ok_or(SYNTAX)?;
-                    let (time, rest) = words.split_first().ok_or(SYNTAX)?;
-                    options.end = Some(positive_end(time, unit, shared, b"set")?);
-                    options.is_absolute = unit.is_absolute;
+                    let (argument, rest) = words.split_first().ok_or(SYNTAX)?;
                     words = rest;
+                    if options.comparison.is_none()
+                        && let Some(comparison) = Comparison::parse(other, argument)?
+                    {
+                        options.comparison = Some(comparison);
+                        continue;
+                    }
+                    let unit = Unit::of_option(other).filter(|_| !has_time).ok_or(SYNTAX)?;
+                    options.end = Some(positive_end(argument, unit, shared, b"set")?);
+                    options.is_absolute = unit.is_absolute;
                 }
             }
+        }
+        if options.comparison.is_some() && options.exists.is_some() {
+            return Err(SYNTAX.into());
         }
         Ok(options)
     }
@@ -78,9 +119,12 @@ impl Options {
 fn set_after_reading(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let options = Options::parse(&words[3..], call.shared)?;
     let key = &words[1];
-    let former =
-        if options.returns { string(call, key)? } else { options.exists.and_then(|_| call.keys.get(key)) };
-    let is_done = options.exists.is_none_or(|exists| exists == former.is_some());
+    let former = match options.returns || options.comparison.is_some() {
+        true => string(call, key)?,
+        false => options.exists.and_then(|_| call.keys.get(key)),
+    };
+    let is_done = options.exists.is_none_or(|exists| exists == former.is_some())
+        && options.comparison.is_none_or(|comparison| comparison.holds(former.as_ref()));
     if is_done {
         match options.expiry() {
             Some(expiry) => writes::set(&mut call.keys, key, words[2].clone(), expiry),
@@ -101,8 +145,8 @@ pub(super) fn set(words: &[Bytes], shared: &mut Shared, ops: &mut Vec<Op>) -> Re
         return Ok(WritePlan::Blind(ReplyFrom::Ok));
     }
     let options = Options::parse(&words[3..], shared)?;
-    // Only a transaction remembers a date for `EXPIRETIME`.
-    let is_blind = !options.returns && !options.is_absolute;
+    // Only a transaction remembers a date for `EXPIRETIME`, and tells a hash from another value.
+    let is_blind = !options.returns && !options.is_absolute && options.comparison.is_none();
     let Some(expiry) = options.expiry().filter(|_| is_blind) else {
         return Ok(WritePlan::AfterReading(set_after_reading));
     };
@@ -130,6 +174,28 @@ pub(super) fn getdel(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let former = string(call, &words[1])?;
     call.keys.delete(&words[1], Event::Del);
     Ok(Reply::optional(former))
+}
+
+pub(super) fn delifeq(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let is_equal = string(call, &words[1])?.as_ref() == Some(&words[2]);
+    Ok(Reply::flag(is_equal && call.keys.delete(&words[1], Event::Del)))
+}
+
+pub(super) fn delex(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let key = &words[1];
+    let (option, value) = match &words[2..] {
+        [] => return Ok(Reply::flag(call.keys.delete(key, Event::Del))),
+        [option, value] => (option, value),
+        _ => return Err(wrong_number("delex")),
+    };
+    // Redis looks at the key before it reads the condition, and has errors of its own here.
+    let Some(present) = call.keys.get(key) else { return Ok(Reply::flag(false)) };
+    if is_hash(&present) {
+        return Err("ERR Key should be of string type if conditions are specified".into());
+    }
+    let comparison = Comparison::parse(&option.to_ascii_uppercase(), value)?
+        .ok_or("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE")?;
+    Ok(Reply::flag(comparison.holds(Some(&present)) && call.keys.delete(key, Event::Del)))
 }
 
 pub(super) fn getex(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {

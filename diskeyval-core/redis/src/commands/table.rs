@@ -108,6 +108,8 @@ pub(crate) static COMMANDS: &[Command] = &[
     command("decr", 2, ONE, Run::Write(strings::add)),
     command("decrby", 3, ONE, Run::Write(strings::add)),
     command("del", -2, ALL, Run::Write(keys::del)),
+    command("delex", -2, ONE, Run::Update(strings::delex)),
+    command("delifeq", 3, ONE, Run::Update(strings::delifeq)),
     command("discard", 1, NONE, Run::Server(ServerCommand::Discard)),
     command("echo", 2, NONE, Run::Local(introspection::echo)),
     command("eval", -3, NONE, Run::Script),

@@ -8,12 +8,13 @@ use std::time::Duration;
 use diskeyval_core::record::utc;
 use diskeyval_host::command::Stream;
 use diskeyval_host::{read_backup_from, verify_backup};
-use diskeyval_mio::{BackupError, restore_named};
-use diskeyval_proto::internal::BackupSummary;
+use diskeyval_mio::{Backup, BackupError, KeyRange, restore_named};
+use diskeyval_proto::internal::{BackupSummary, ViewExt};
 
 use crate::args::{BackupCommand, RestoreArgs};
 use crate::commands::save_stream;
 use crate::exit::Failure;
+use crate::log;
 use crate::progress::{Counter, Progress};
 use crate::table::count;
 
@@ -47,8 +48,7 @@ pub(crate) fn run(command: &BackupCommand) -> Result<(), Failure> {
     };
     match command {
         BackupCommand::Export { file, prefix, to } => {
-            let view = read(file, read_backup_from).map_err(failed)?.as_of(since_1970()).view();
-            save_stream(Stream::export(view, prefix.as_encoded_bytes()), to)
+            export(read(file, read_backup_from).map_err(failed)?, prefix.as_encoded_bytes(), to)
         }
         BackupCommand::Verify { file } => {
             let BackupSummary { cluster, revision, keys, date } =
@@ -60,6 +60,25 @@ pub(crate) fn run(command: &BackupCommand) -> Result<(), Failure> {
             Ok(())
         }
     }
+}
+
+/// Exports the keys with a prefix, and says how many of them an export cannot have.
+fn export(backup: Backup, prefix: &[u8], to: &str) -> Result<(), Failure> {
+    let range = KeyRange::prefix(prefix);
+    let saved = backup.view().pairs(&range).count();
+    let view = backup.as_of(since_1970()).view();
+    let (mut alive, mut leased, mut buffer) = (0, 0, Vec::new());
+    for (key, _) in view.pairs(&range) {
+        alive += 1;
+        leased += usize::from(view.has_lease(key.join(&mut buffer)));
+    }
+    save_stream(Stream::export(view, prefix), to)?;
+    for (keys, why) in [(saved - alive, "expired since the backup"), (leased, "held by a lease or lock")] {
+        if keys > 0 {
+            log::notice(&format!("{} left out: {why}", count(keys as u64, "key is", "keys are")));
+        }
+    }
+    Ok(())
 }
 
 pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {

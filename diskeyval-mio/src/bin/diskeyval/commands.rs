@@ -21,12 +21,15 @@ use crate::exit::{Answered, Failure};
 use crate::{lines, log, terminal};
 pub(crate) use answer::Answer;
 pub(crate) use deletion::for_shell;
-pub(crate) use files::save_stream;
+pub(crate) use files::{is_stdout, save_stream};
 pub(crate) use in_process::InProcess;
 pub(crate) use watch::Watch;
 
 /// The longest accepted line. No node accepts a longer one, whatever its limits are.
 const LONGEST: usize = 64 << 20;
+
+/// Files for `client` and `redis-cli` often end with `quit`, which there ends only the session.
+const QUIT_STOPS_THE_NODE: &str = "`quit` stops the node: remove the line if the node shall run on, or write `shutdown` to stop it without this warning";
 
 /// A node or client that answers commands: in this process, or at a control socket.
 pub(crate) trait Target {
@@ -81,6 +84,20 @@ pub(crate) enum Source {
 pub(crate) fn read_arguments(words: &[OsString]) -> Result<Option<Call>, Mistake> {
     let words: Vec<&[u8]> = words.iter().map(|word| word.as_encoded_bytes()).collect();
     (!words.is_empty()).then(|| Call::of_words(&words)).transpose()
+}
+
+/// Returns `true` if the arguments of this process ask for a backup, an export, a recording or a raw value on stdout.
+pub(crate) fn prints_a_file(words: &[OsString]) -> bool {
+    let Ok(Some(call)) = read_arguments(words) else { return false };
+    match &call.for_caller {
+        Some(
+            CallerCommand::Backup { file }
+            | CallerCommand::Export { file, .. }
+            | CallerCommand::Record { file },
+        ) => is_stdout(file),
+        Some(CallerCommand::GetRaw { .. }) => true,
+        _ => false,
+    }
 }
 
 /// Prints a mistake in the place of the answer, unless that may be taken for data.
@@ -159,6 +176,9 @@ pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
                 Line::TooLong => Err(Failure::input(format!("the line is longer than {LONGEST} bytes"))),
                 Line::Whole(line) => Call::parse(&line).map_err(reject).and_then(|call| {
                     let Some(mut call) = call else { return Ok(()) };
+                    if call.given.row.name() == "quit" && !target.is_client() {
+                        call.warning = Some(QUIT_STOPS_THE_NODE.into());
+                    }
                     call.warning = call.warning.map(|warning| format!("line {number}: {warning}"));
                     run(target, &call, Source::Stdin)
                 }),

@@ -1,14 +1,17 @@
 //! The configuration of a node, from options, a file and certificates.
 
 mod file;
+#[cfg(test)]
+mod tests;
 
 use std::path::{Path, PathBuf};
 use std::{env, io};
 
 use diskeyval_host::options::variables::Variables;
 use diskeyval_host::options::{self, Given, Unusable};
-use diskeyval_host::{choose_id, read_pem};
+use diskeyval_host::{choose_id, is_off_in_vain, read_pem};
 use diskeyval_mio::{Config, Discovery, Secret, StartError, StorageFault};
+use diskeyval_proto::internal::ConfigExt;
 
 use crate::args::NodeArgs;
 use crate::exit::Failure;
@@ -56,6 +59,7 @@ fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
         || Config::new(Discovery::DRAWN_ID).map_err(Failure::input),
         |path| from_file(path, id),
     )?;
+    let of_file = config.clone();
     if has_any(&["peer", "join"]) {
         config.peers.clear();
     }
@@ -66,6 +70,8 @@ fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
             _ => format!("{name}: {}", one.explain(why)),
         }));
     }
+    let warnings = overridden_settings(&of_file, given, &config);
+    config.warnings_mut().extend(warnings);
     match file.is_some()
         || config.alone
         || config.discovery.is_some()
@@ -78,10 +84,53 @@ fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
     }
 }
 
+/// Returns a warning for each surprise in the way in which options and a file have combined to `config`.
+fn overridden_settings(of_file: &Config, given: &[Given], config: &Config) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for one in given.iter().filter(|one| is_off_in_vain(one, config)) {
+        let name = one.spell(one.option.name());
+        warnings.push(format!(
+            "{name}={} has no effect, since the file or another option turns it on: remove that",
+            one.value
+        ));
+    }
+    if let Some(kept) = &of_file.persistence {
+        warnings.extend(replaced_directory("`persistence.dir` of the file", Path::new(&kept.dir), config));
+    }
+    if config.discovery.is_some() && !config.alone && of_file.port == 0 && value_of(given, "listen").is_none()
+    {
+        if config.port == 0 {
+            warnings.push("the file has `discovery`, but no `port`, so the node takes a free port, which the other replicas do not find: set `host` and `port`".into());
+        } else if of_file.host != config.host && of_file.host != "127.0.0.1" {
+            warnings.push("`host` of the file has no effect without `port`, so the node listens on all addresses: set `port`".into());
+        }
+    }
+    warnings
+}
+
+/// Returns a warning if the node does not keep its data in the directory `unused`, which `source` names.
+///
+/// The image and the systemd unit always give `--data`. That has to win, since existing nodes have their data there.
+fn replaced_directory(source: &str, unused: &Path, config: &Config) -> Option<String> {
+    let used = Path::new(&config.persistence.as_ref()?.dir);
+    let resolved = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path)).ok();
+    (resolved(used) != resolved(unused)).then(|| {
+        format!(
+            "{source} has no effect: the data is in {0}, not in {1}. Mount any volume at {0}, and remove that setting",
+            used.display(),
+            unused.display()
+        )
+    })
+}
+
 /// Combines all sources, and checks the result. A flag overrides a variable, and a variable the file.
 pub(crate) fn assemble(args: &NodeArgs, variables: &Variables) -> Result<Config, Failure> {
     let given = given(args, variables)?;
     let mut config = combine(args.config.as_deref(), &given)?;
+    if let Some(dir) = variables.get("data").and_then(|dir| paths::expand(dir.as_ref()).ok()) {
+        let warning = replaced_directory("DISKEYVAL_DATA", &dir, &config);
+        config.warnings_mut().extend(warning);
+    }
     // Errors in the options are reported before certificates are read.
     config.validate().map_err(Failure::input)?;
     if config.alone {
@@ -140,106 +189,4 @@ pub(crate) fn text_of(path: &Path) -> Result<String, Failure> {
     let text =
         path.to_str().ok_or_else(|| Failure::input(format!("{} is a name that is no text", path.display())));
     text.map(str::to_owned)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-
-    use clap::Parser;
-    use diskeyval_host::options::NodeOption;
-    use diskeyval_host::options::variables::name_of;
-
-    use super::*;
-    use crate::args::{Args, Command};
-
-    fn combined(flags: &str, variables: &[(String, String)]) -> Result<Config, String> {
-        let words = format!("diskeyval node {flags}");
-        let Command::Node(args) = Args::parse_from(words.split_whitespace()).command else {
-            panic!("{words}")
-        };
-        let given = given(&args, &Variables::of(variables.iter().cloned()));
-        given
-            .and_then(|given| combine(args.config.as_deref(), &given))
-            .map_err(|failure| format!("{failure:?}"))
-    }
-
-    fn assembled(flags: &str) -> Result<Config, String> {
-        combined(flags, &[])
-    }
-
-    /// Returns the configuration that options give, after checking that they do so as flags, as variables, and in a program.
-    fn in_all_ways(options: &BTreeMap<&str, &str>) -> serde_json::Value {
-        let flags: String = options.iter().map(|(name, value)| format!(" --{name}={value}")).collect();
-        let variables: Vec<_> =
-            options.iter().map(|(name, value)| (name_of(name), (*value).to_owned())).collect();
-        let of_program = Config::from_variables(variables.clone()).map_err(|error| error.to_string());
-        let all = [combined(&flags, &[]), combined("", &variables), of_program];
-        let [first, second, third] =
-            all.map(|config| serde_json::to_value(config.expect(&flags)).expect("JSON"));
-        assert_eq!((&first, &first), (&second, &third), "{flags}");
-        first
-    }
-
-    #[test]
-    fn each_option_has_an_effect_and_the_same_one_in_all_ways() {
-        for option in NodeOption::all() {
-            let mut options = BTreeMap::from([
-                ("discover", "a:1"),
-                ("id", "a"),
-                ("listen", "a:1"),
-                ("data", "a"),
-                ("redis", "a:2"),
-                ("max-clock-drift-permille", "1"),
-            ]);
-            options.retain(|name, _| option.alternatives().all(|other| other != *name));
-            options.extend((option.name() == "look-every-ms").then_some(("certs", "a")));
-            let without = in_all_ways(&options);
-            let value = match option.value() {
-                None => {
-                    options.insert(option.name(), "false");
-                    assert_eq!(in_all_ways(&options), without);
-                    "True"
-                }
-                Some("SIZE") => "512Mi",
-                Some("TIME") => "7s",
-                Some("HOST:PORT") => "b:3",
-                Some("ID=HOST:PORT") => "b=b:3,c=c:3",
-                Some(_) => "5",
-            };
-            options.insert(option.name(), value);
-            assert_ne!(in_all_ways(&options), without, "{option:?}");
-        }
-    }
-
-    #[test]
-    fn a_flag_overrides_its_variable_and_those_that_it_excludes() {
-        let variables = [("peer", "b=b:1"), ("certs", "c"), ("data", "d"), ("join", "True")]
-            .map(|(name, value)| (name_of(name), value.into()));
-        let config = combined("--discover a:1 --secret-file s --data e", &variables).expect("valid");
-        assert!(config.peers.is_empty() && config.tls_files.is_none() && config.join);
-        assert_eq!(config.persistence.expect("a directory").dir, "e");
-    }
-
-    #[test]
-    fn options_of_discovery_override_the_file_and_need_a_name() {
-        let file = tempfile::NamedTempFile::new().expect("a file");
-        let json = r#"{"nodeId": "auto", "discovery": {"names": ["app:1"], "zone": "a", "temporary": true, "handoverMs": 4000}}"#;
-        std::fs::write(&file, json).expect("a file");
-        let from_file = format!("--config {}", file.path().display());
-        for (options, zone, temporary, seconds) in [
-            ("--discover app:1", None, false, 10),
-            ("--discover app:1 --zone b --temporary --handover-ms 20000", Some("b"), true, 20),
-            (&from_file, Some("a"), true, 4),
-            (&format!("{from_file} --zone b"), Some("b"), true, 4),
-        ] {
-            let found = assembled(options).expect(options).discovery.expect(options);
-            assert_eq!(
-                (found.zone.as_deref(), found.temporary, found.handover.as_secs()),
-                (zone, temporary, seconds)
-            );
-        }
-        let error = assembled("--id n1 --listen 127.0.0.1:1 --zone a").expect_err("no discovery");
-        assert!(error.contains("--zone needs --discover"), "{error}");
-    }
 }

@@ -12,6 +12,7 @@ use crate::args::{LogFormat, LogLevel};
 use crate::notices;
 
 static IS_SILENCED: AtomicBool = AtomicBool::new(false);
+static IS_ONLY_ERRORS: AtomicBool = AtomicBool::new(false);
 static IS_JSON: AtomicBool = AtomicBool::new(false);
 
 /// Starts to write events from `level` up.
@@ -37,13 +38,23 @@ pub(crate) fn silence_events() {
     IS_SILENCED.store(true, Ordering::Relaxed);
 }
 
+/// Drops all further lines but the errors of the command, which also have an exit code.
+pub(crate) fn silence_all_but_errors() {
+    silence_events();
+    IS_ONLY_ERRORS.store(true, Ordering::Relaxed);
+}
+
 /// Writes a line that no level hides, such as `ready HOST:PORT`.
 pub(crate) fn notice(message: &str) {
-    write("INFO", "", message);
+    if !IS_ONLY_ERRORS.load(Ordering::Relaxed) {
+        write("INFO", "", message);
+    }
 }
 
 pub(crate) fn warning(message: &str) {
-    write("WARN", "warning: ", message);
+    if !IS_ONLY_ERRORS.load(Ordering::Relaxed) {
+        write("WARN", "warning: ", message);
+    }
 }
 
 pub(crate) fn error(message: &str) {

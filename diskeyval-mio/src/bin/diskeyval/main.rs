@@ -37,7 +37,7 @@ use diskeyval_host::options::variables::Variables;
 use diskeyval_mio::raise_file_limit;
 use mimalloc::MiMalloc;
 
-use args::{Args, Command};
+use args::{Args, BackupCommand, Command};
 use exit::Failure;
 
 /// That of glibc keeps the memory of deleted keys for ever, and is slower under load.
@@ -58,6 +58,10 @@ fn main() -> ExitCode {
 fn run(args: Args) -> Result<(), Failure> {
     log::start(args.log.unwrap_or_else(|| args.command.log_level()), args.log_format);
     terminal::set_pretty(args.pretty);
+    // A message in the middle of a backup, an export or a secret would spoil that file.
+    if terminal::is_stderr_in_stdout() && prints_a_file(&args.command) {
+        log::silence_all_but_errors();
+    }
     if let Command::Node(_) | Command::Dev(_) = args.command {
         notices::start_queue().map_err(|error| Failure::failed(format!("cannot start a thread: {error}")))?;
     }
@@ -94,5 +98,16 @@ fn run(args: Args) -> Result<(), Failure> {
         Command::DemoNode { at } => demo::node(at),
         #[cfg(unix)]
         Command::DemoService { client, light } => demo::service(client, light),
+    }
+}
+
+/// Returns `true` if stdout gets a file that a program will read as a whole.
+fn prints_a_file(command: &Command) -> bool {
+    match command {
+        Command::Ctl(ctl) => commands::prints_a_file(&ctl.command),
+        Command::Client(client) => commands::prints_a_file(&client.command),
+        Command::Backup(BackupCommand::Export { to, .. }) => commands::is_stdout(to),
+        Command::Secret(secret) => secret.file().is_none(),
+        _ => false,
     }
 }

@@ -20,9 +20,16 @@ pub(crate) struct SecretArgs {
     append: bool,
 }
 
+impl SecretArgs {
+    /// Returns the file for the secret, or `None` for stdout.
+    pub(crate) fn file(&self) -> Option<&Path> {
+        self.file.as_deref().filter(|path| *path != "-")
+    }
+}
+
 pub(crate) fn run(args: &SecretArgs) -> Result<(), Failure> {
     let secret = new_secret().map_err(Failure::failed)?;
-    let Some(path) = args.file.as_deref().filter(|path| *path != "-") else {
+    let Some(path) = args.file() else {
         // The shell may have opened a file.
         let written = line_for("/dev/stdout".as_ref(), "FILE", &secret)
             .and_then(|line| io::stdout().write_all(line.as_bytes()));

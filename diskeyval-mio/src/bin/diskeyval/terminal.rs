@@ -32,6 +32,18 @@ pub(crate) fn is_stdin_a_null_device() -> bool {
     false
 }
 
+/// Returns `true` if stderr leads to the same file or pipe as stdout, as after `2>&1` or under `nohup`. A terminal does not count.
+pub(crate) fn is_stderr_in_stdout() -> bool {
+    #[cfg(unix)]
+    {
+        use rustix::fs::fstat;
+        let (Ok(out), Ok(errors)) = (fstat(io::stdout()), fstat(io::stderr())) else { return false };
+        (out.st_dev, out.st_ino) == (errors.st_dev, errors.st_ino) && !io::stdout().is_terminal()
+    }
+    #[cfg(not(unix))]
+    false
+}
+
 /// Returns `true` if a program has written stdin, and no longer reads stdout.
 pub(crate) fn has_caller_left() -> bool {
     #[cfg(unix)]

@@ -51,6 +51,49 @@ fn the_lock_is_held_until_all_signalled_processes_have_ended() {
     assert!(is_free(&node));
 }
 
+/// Returns a command that stands in for `su -c`, which needs root: a program of that name waits for a shell in a new session.
+fn under_su(dir: &Scratch, script: &str) -> String {
+    let (su, file) = (dir.file("su"), dir.file("script"));
+    std::os::unix::fs::symlink("/bin/sh", &su).expect("a link");
+    fs::write(&file, script).expect("a file");
+    format!("{su} -c 'setsid sh {file}; exit'")
+}
+
+/// Reports its process id, and runs until the input of the job is closed.
+const DAEMON: &str = "echo daemon $$ >&2; exec cat <&3";
+
+#[test]
+fn a_step_under_su_ends_before_the_lock_is_released() {
+    let (dir, node) = serving();
+    let step = r#"trap "echo cleaning >&2; read line <&3; exit" TERM; sh -c "echo started >&2; exec sleep 600" & wait"#;
+    let mut job = node.job(&format!("exec 3<&0; {}", under_su(&dir, &format!("sh -c '{step}'; exit"))));
+    signal(&job, Signal::TERM);
+    job.error("cleaning");
+    assert!(!is_free(&node));
+    job.input.as_mut().expect("piped").write_all(b"\n").expect("it reads");
+    assert_eq!(job.ended().code(), Some(128 + 15));
+    assert!(is_free(&node));
+}
+
+#[test]
+fn a_daemon_survives_its_job() {
+    let starts: [fn(&Scratch) -> String; 4] = [
+        |_| format!("setsid sh -c '{DAEMON}' &"),
+        |_| format!("(setsid sh -c '{DAEMON}' &);"),
+        |dir| under_su(dir, &format!("setsid sh -c '{DAEMON}' & wait")) + " &",
+        |dir| format!("setsid {} &", under_su(dir, DAEMON)),
+    ];
+    for start in starts {
+        let (dir, node) = serving();
+        let script = format!("exec 3<&0; echo started >&2; {} exec sleep 600", start(&dir));
+        let mut job = node.job(&script);
+        let daemon = job.error("daemon ").replace("daemon ", "");
+        signal(&job, Signal::TERM);
+        assert_eq!(job.ended().code(), Some(128 + 15));
+        assert!(is_free(&node) && state(&daemon).is_some(), "{script}");
+    }
+}
+
 #[test]
 fn what_a_command_leaves_running_keeps_no_lock() {
     let (_dir, node) = serving();

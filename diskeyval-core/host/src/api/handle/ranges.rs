@@ -99,10 +99,16 @@ impl Handle {
 
     /// Writes the keys of a backup to an empty store, except those that have expired or have a lease. Returns how many it has written.
     pub async fn load(&self, backup: &Backup) -> Result<usize, Error> {
-        let keys = self.len().await?;
-        if keys > 0 {
-            return Err(Refusal::NotEmpty { keys }.into());
+        let present = self.scan(Scan::from(KeyRange::all()).count_only(), Read::Linearizable).await?;
+        if present.count > 0 {
+            return Err(
+                Refusal::NotEmpty { keys: usize::try_from(present.count).unwrap_or(usize::MAX) }.into()
+            );
         }
-        load::write_keys(self, backup.view_at(since_1970())).await
+        let view = backup.view_at(since_1970());
+        let saved = view.len();
+        let written = load::write_keys(self, view).await?;
+        load::report(saved - written, backup.revision(), present.revision);
+        Ok(written)
     }
 }

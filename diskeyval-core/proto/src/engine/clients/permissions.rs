@@ -8,7 +8,11 @@ use bytes::Bytes;
 
 use super::Server;
 use crate::requests::check_part;
+use crate::text;
 use crate::types::{Action, ConnId, KeyRange, Level, Op, Operations};
+
+/// How many bytes of a key a refusal quotes.
+const MAX_QUOTED_KEY: usize = 200;
 
 impl Server<'_> {
     /// Returns the name by which the permissions of a client are found. An observer has none: it may do what a member may.
@@ -60,8 +64,12 @@ impl Server<'_> {
             matches!(op.action, Action::Lease(_))
                 || access.iter().any(|prefix| op.key.starts_with(prefix.as_bytes()))
         };
-        if !operations.iter().all(|op| is_allowed(&op)) {
-            return Err(format!("the client {name} may only write keys that begin with {access:?} here"));
+        if let Some(refused) = operations.iter().find(|op| !is_allowed(op)) {
+            // The key of a lock is not its name, so the operator needs it for the rule.
+            let key = text::escape(&refused.key[..refused.key.len().min(MAX_QUOTED_KEY)]);
+            return Err(format!(
+                "the client {name} may not write \"{key}\": it may only write keys that begin with {access:?} here"
+            ));
         }
         Ok(())
     }

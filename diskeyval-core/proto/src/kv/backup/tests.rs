@@ -72,9 +72,10 @@ fn the_error_names_the_byte() {
         assert_eq!((cut.at, cut.why.contains("missing")), (whole.len() as u64 - 16, true), "{cut}");
         let mut longer = whole.clone();
         longer.push(0);
-        assert_eq!(of(&longer).at, whole.len() as u64);
+        assert_eq!(of(&longer), BadBackup { at: whole.len() as u64, why: BYTES_FOLLOW_BACKUP.into() });
         let mut changed = whole.clone();
         changed[whole.len() - 1] ^= 1;
+        changed.push(0);
         assert!(of(&changed).why.contains("checksum"));
         // The error may come later: some bytes are only known to be wrong by the checksum at the end.
         for at in 0..whole.len() {

@@ -7,10 +7,10 @@ use super::{Address, Config};
 use crate::types::{ConfigError, NodeId};
 
 /// The id of a node that runs alone.
-pub(super) const ID: &str = "alone";
+pub(crate) const ID: &str = "alone";
 
 /// The name of its cluster. The directory stores it, so no replica of a real cluster starts from that directory.
-const CLUSTER: &str = "a node that runs alone";
+pub(crate) const CLUSTER: &str = "a node that runs alone";
 
 const LOOPBACK: &str = "127.0.0.1";
 
@@ -20,6 +20,7 @@ impl Config {
     /// The node has the id `alone`, and serves at once. It ignores the options for peers, discovery, secrets, certificates and its
     /// own address, so no other node and no remote client can connect. The monitor and the Redis port listen on loopback, at their
     /// configured ports. It refuses the directory of a real cluster, and the nodes of a real cluster refuse its directory.
+    /// To take its keys to a cluster, restore a backup of them.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;

@@ -183,17 +183,20 @@ impl Config {
         Ok(Config { discovery: Some(discovery), ..Config::new(Discovery::DRAWN_ID)?.listen("::", port) })
     }
 
-    /// Sets the failure domain of this replica ([`Discovery::zone`]). Does nothing unless `discovery` is set.
+    /// Sets the failure domain of this replica ([`Discovery::zone`]). Without `discovery`, the node only logs a warning.
     #[must_use]
     pub fn zone(mut self, zone: &str) -> Config {
+        self.warn_without_discovery("zone");
         self.discovery.iter_mut().for_each(|discovery| discovery.zone = Some(zone.to_string()));
         self
     }
 
-    /// Declares that the directory does not outlive this replica ([`Discovery::temporary`]). Does nothing unless `discovery` is set.
+    /// Declares that the directory does not outlive this replica ([`Discovery::temporary`]). Without `discovery`, the node only logs a
+    /// warning.
     #[doc(alias = "ephemeral")]
     #[must_use]
     pub fn temporary(mut self) -> Config {
+        self.warn_without_discovery("temporary");
         self.discovery.iter_mut().for_each(|discovery| discovery.temporary = true);
         self
     }

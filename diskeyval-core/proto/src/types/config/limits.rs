@@ -26,10 +26,10 @@ pub struct Limits {
     /// Bytes of the whole log, at least 64 KiB. At this size writes are refused, and reads continue. At half
     /// of it the node writes a snapshot to shorten the log. Default: 1 GiB.
     pub log_bytes: usize,
-    /// Bytes of log entries in flight to one follower, at most 1 GiB. Default: 4 MiB.
+    /// Bytes of log entries in flight to one follower, at most 1 GiB. Default: 4 MiB, or the largest write if that is more.
     pub append_window: usize,
     /// Unsent bytes of one connection, from four times `append_window` to 4 GiB. A connection over the limit
-    /// is closed. Default: 16 MiB.
+    /// is closed. Default: 16 MiB, or four times `append_window` if that is more.
     pub send_buffer: usize,
     /// Inbound connections in the TLS handshake, and as many after it that have not sent their hello, 1 to
     /// 65,536. Default: 64.
@@ -148,6 +148,19 @@ impl Limits {
     /// it, and for 4096 small keys that expire.
     pub(crate) fn largest_updates(&self) -> usize {
         2 * self.largest_write() + (1 << 20)
+    }
+
+    /// Returns these limits with the defaults of `append_window` and `send_buffer` raised as far as the largest write needs.
+    pub(super) fn with_room_for_largest_write(&self) -> Limits {
+        let (usual, mut raised) = (Limits::default(), self.clone());
+        // The check refuses larger keys and values.
+        if self.append_window == usual.append_window && self.max_key.max(self.max_value) <= MAX_VALUE {
+            raised.append_window = self.append_window.max(self.largest_write());
+        }
+        if self.send_buffer == usual.send_buffer {
+            raised.send_buffer = self.send_buffer.max(raised.append_window.saturating_mul(4));
+        }
+        raised
     }
 
     /// Returns these limits with the defaults lowered to their shares of `memory_bytes`.

@@ -11,8 +11,8 @@ use diskeyval_mio::{BackupError, Bytes};
 use super::import::{self, Between, Pair};
 use super::{Source, Target, outcome, print, print_data};
 use crate::exit::Failure;
-use crate::paths;
 use crate::progress::{Counter, Progress};
+use crate::{paths, terminal};
 
 /// No node takes a larger value, whatever its limits are.
 pub(super) const LARGEST_VALUE: u64 = 16 << 20;
@@ -117,6 +117,11 @@ pub(super) fn write_part(out: &mut dyn Write, part: &[u8], file: &str, is_text: 
     })
 }
 
+/// Returns `true` if this name of a file stands for stdout.
+pub(crate) fn is_stdout(file: &str) -> bool {
+    matches!(file, "-" | "/dev/stdout")
+}
+
 /// Where the chunks of an answer go.
 enum Destination {
     /// It appears once it is complete.
@@ -127,7 +132,7 @@ enum Destination {
 
 impl Destination {
     fn of(file: &str, is_text: bool) -> Result<Destination, Failure> {
-        if matches!(file, "-" | "/dev/stdout") {
+        if is_stdout(file) {
             return match io::stdout().is_terminal() && !is_text {
                 true => Err(Failure::input(
                     "the output is binary, and stdout is a terminal: name a file, or use a pipe",
@@ -192,9 +197,10 @@ fn save(
     written?;
     let Some(Ok(Piece::Answer(answer))) = chunks.next else { return Ok(()) };
     let answer = format!("{answer}\n").into_bytes();
+    let would_follow_the_data = is_stdout(file) && terminal::is_stderr_in_stdout();
     match is_file {
         true => print(&answer),
-        false if is_text && answer.starts_with(b"ok ") => {}
+        false if answer.starts_with(b"ok ") && (is_text || would_follow_the_data) => {}
         false => return on_stderr(&answer),
     }
     outcome(&answer)

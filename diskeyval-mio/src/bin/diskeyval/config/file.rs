@@ -39,7 +39,25 @@ pub(super) fn from_file(path: &Path, id: Option<&str>) -> Result<Config, Failure
     if let Some(id) = id.filter(|id| *id != Discovery::DRAWN_ID || !options.contains_key("nodeId")) {
         options.insert("nodeId".to_owned(), id.into());
     }
+    let has = |name: &str| options.get(name).is_some_and(|value| !value.is_null());
+    let (has_host, has_port) = (has("host"), has("port"));
+    let is_alone = options.get("alone").is_some_and(|value| *value == true || *value == "true");
+    // Such a file stands for `--alone` or `--discover`. One with an id keeps the defaults that it has always had.
+    let acts_as_flag = !has("nodeId") && (is_alone || has("discovery"));
+    if acts_as_flag {
+        options.insert("nodeId".to_owned(), Discovery::DRAWN_ID.into());
+    }
     let mut config = typed(Value::Object(options)).map_err(|error| bad(&error))?;
+    if acts_as_flag
+        && let Some(name) = config.discovery.as_ref().and_then(|discovery| discovery.names.first())
+    {
+        if !has_port {
+            config.port = name.port();
+        }
+        if !has_host {
+            config.host = "::".to_owned();
+        }
+    }
     paths::expand_all(&mut config).map_err(|error| bad(&error))?;
     Ok(config)
 }

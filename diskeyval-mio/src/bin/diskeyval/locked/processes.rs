@@ -1,4 +1,5 @@
 //! The processes of a command: its own, and all that it has started, except daemons with a session of their own.
+//! A session that `su -c` has started is no daemon.
 //!
 //! A command stays in the process group of its caller. Otherwise it would lose the terminal, or take it from the rest of a pipeline
 //! and from the calling script. So its processes are found by their parents, in `/proc`. Without that, only its own one is known.
@@ -14,13 +15,20 @@ const ROUNDS: usize = 8;
 /// Programs that pass the dispositions of signals on unchanged.
 const SHELLS: [&str; 8] = ["sh", "ash", "bash", "dash", "ksh", "mksh", "zsh", "busybox"];
 
-/// A process that has not ended.
+/// Programs that wait for a command, but run it in a session of its own, to keep it from the terminal.
+const USER_SWITCHES: [&[u8]; 2] = [b"su", b"runuser"];
+
+/// A process, as `/proc` shows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Process {
     pub(super) id: i32,
     parent: i32,
     pub(super) group: i32,
     session: i32,
+    /// Its parent has not collected it yet.
+    has_ended: bool,
+    /// Its name is one of [`USER_SWITCHES`].
+    switches_user: bool,
     /// Sets of signals, with the lowest bit for signal 1.
     ignored: u64,
     caught: u64,
@@ -33,18 +41,19 @@ impl Process {
 
     fn parse(id: i32, stat: &[u8]) -> Option<Process> {
         // The name comes before, in parentheses, and may have any bytes.
-        let fields = str::from_utf8(stat.rsplit(|byte| *byte == b')').next()?).ok()?;
+        let name_start = stat.iter().position(|byte| *byte == b'(')? + 1;
+        let name_end = stat.iter().rposition(|byte| *byte == b')')?;
+        let fields = str::from_utf8(&stat[name_end + 1..]).ok()?;
         let fields: Vec<&str> = fields.split_ascii_whitespace().collect();
         // The numbers are those of proc_pid_stat(5).
         let field = |number: usize| fields.get(number - 3).copied();
-        if matches!(field(3)?, "Z" | "X") && field(20)? == "1" {
-            return None;
-        }
         Some(Process {
             id,
             parent: field(4)?.parse().ok()?,
             group: field(5)?.parse().ok()?,
             session: field(6)?.parse().ok()?,
+            has_ended: matches!(field(3)?, "Z" | "X") && field(20)? == "1",
+            switches_user: USER_SWITCHES.contains(&stat.get(name_start..name_end)?),
             ignored: field(33)?.parse().ok()?,
             caught: field(34)?.parse().ok()?,
         })
@@ -63,6 +72,9 @@ fn bit(signal: Signal) -> u64 {
 pub(super) struct Descendants {
     /// Children from before this program was executed, such as the `tee` in `> >(tee log)`.
     inherited: BTreeSet<i32>,
+    /// The sessions that `su` or `runuser` has started for the command. They are remembered, because a signal ends that program
+    /// first, and its orphans then look like daemons.
+    switched_sessions: BTreeSet<i32>,
 }
 
 impl Descendants {
@@ -73,28 +85,43 @@ impl Descendants {
         let _ = rustix::process::set_child_subreaper(Some(getpid()));
         let any = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
         let children = waitid(WaitId::All, any).ok().and_then(|_| by_parent().remove(&own_id()));
-        Descendants { inherited: children.into_iter().flatten().map(|child| child.id).collect() }
+        let inherited = children.into_iter().flatten().map(|child| child.id).collect();
+        Descendants { inherited, switched_sessions: BTreeSet::new() }
     }
 
-    /// Returns the processes of a command, each after its parent.
-    pub(super) fn of(&self, command: Pid) -> Vec<Process> {
+    /// Returns the running processes of a command, each after its parent.
+    pub(super) fn of(&mut self, command: Pid) -> Vec<Process> {
         let sessions = [Process::read(own_id()).map(|own| own.session), Some(Pid::as_raw(Some(command)))];
         let mut children = by_parent();
         let mut found = children.remove(&own_id()).unwrap_or_default();
         found.retain(|child| !self.inherited.contains(&child.id));
         let mut next = 0;
-        while let Some(parent) = found.get(next) {
-            found.extend(children.remove(&parent.id).unwrap_or_default());
+        let belongs = |process: &Process, switched: &BTreeSet<i32>| {
+            sessions.contains(&Some(process.session)) || switched.contains(&process.session)
+        };
+        while let Some(&parent) = found.get(next) {
+            let its_children = children.remove(&parent.id).unwrap_or_default();
+            if parent.switches_user && belongs(&parent, &self.switched_sessions) {
+                let leaders = its_children.iter().filter(|child| child.session == child.id);
+                self.switched_sessions.extend(leaders.map(|leader| leader.session));
+            }
+            found.extend(its_children);
             next += 1;
         }
-        found.retain(|process| sessions.contains(&Some(process.session)));
+        found.retain(|process| !process.has_ended && belongs(process, &self.switched_sessions));
         found
+    }
+
+    /// Sends a signal to the sessions that `su` or `runuser` has started, which no signal of the terminal reaches.
+    pub(super) fn signal_switched_sessions(&mut self, command: Pid, signal: Signal) {
+        let sessions = self.switched_sessions.clone();
+        self.signal(command, None, signal, |process| sessions.contains(&process.session));
     }
 
     /// Sends a signal to those processes of a command that are wanted, once to each. `running` is the command's own process, unless
     /// that has ended.
     pub(super) fn signal(
-        &self,
+        &mut self,
         command: Pid,
         mut running: Option<Pid>,
         signal: Signal,
@@ -172,8 +199,18 @@ mod tests {
             let fields = format!("{state} 5 6 7 {}{threads} {}4096 2 0\n", zeros(13), zeros(12));
             Process::parse(9, &[b"9 (a) Z \xff) ", fields.as_bytes()].concat())
         };
-        let process = Process { id: 9, parent: 5, group: 6, session: 7, ignored: 4096, caught: 2 };
-        assert_eq!([stat("S", 1), stat("Z", 2), stat("Z", 1)], [Some(process), Some(process), None]);
+        let process = Process {
+            id: 9,
+            parent: 5,
+            group: 6,
+            session: 7,
+            has_ended: false,
+            switches_user: false,
+            ignored: 4096,
+            caught: 2,
+        };
+        let ended = Process { has_ended: true, ..process };
+        assert_eq!([stat("S", 1), stat("Z", 2), stat("Z", 1)], [process, process, ended].map(Some));
         assert!(process.ignores(Signal::PIPE) && !process.ignores(Signal::INT));
     }
 }

@@ -135,6 +135,9 @@ impl Supervisor {
         if !is_from_terminal {
             return self.signal(signal);
         }
+        if ENDING.contains(&signal) {
+            self.descendants.signal_switched_sessions(self.command, signal);
+        }
         // The terminal has signalled this process group. A command such as `timeout` has left it.
         if let Some(group) = self.running().and_then(|command| getpgid(Some(command)).ok())
             && group != getpgrp()
@@ -165,7 +168,7 @@ impl Supervisor {
         }
     }
 
-    fn has_work_left(&self) -> bool {
+    fn has_work_left(&mut self) -> bool {
         // One look can miss a process whose parent ends meanwhile.
         self.is_interrupted && (0..2).any(|_| !self.descendants.of(self.command).is_empty())
     }
@@ -184,7 +187,7 @@ impl Supervisor {
         }
     }
 
-    fn signal(&self, signal: Signal) {
+    fn signal(&mut self, signal: Signal) {
         self.descendants.signal(self.command, self.running(), signal, |_| true);
     }
 

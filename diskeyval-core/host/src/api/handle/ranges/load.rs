@@ -13,8 +13,9 @@ use bytes::Bytes;
 use diskeyval_proto::internal::owned;
 use diskeyval_proto::internal::{TTLS, ViewExt};
 use diskeyval_proto::{Doubt, Error, KeyRange, Refusal, View};
+use tracing::{info, warn};
 
-use crate::{Commit, Handle, Pending};
+use crate::{Commit, Handle, Pending, log};
 
 /// The largest number of writes in a round.
 const MAX_WRITES: usize = 1024;
@@ -72,6 +73,20 @@ pub(super) async fn write_keys(handle: &Handle, view: View) -> Result<usize, Err
             }
             Some(_) => handle.sleep(RETRY_PAUSE).await,
         }
+    }
+}
+
+/// Logs what the number of written keys does not say. The revisions are those of the backup, and of the cluster before the load.
+pub(super) fn report(left_out: usize, saved_revision: u64, own_revision: u64) {
+    if left_out > 0 {
+        info!(target: log::HANDLE, left_out, "keys of the backup are left out, since they have expired or have a lease");
+    }
+    if saved_revision > own_revision {
+        warn!(
+            target: log::HANDLE,
+            "the backup is of revision {saved_revision}, and this cluster was at {own_revision}, so fencing tokens go back: reset the \
+             highest token in each system that checks them. With lasting disks, `restore` keeps tokens growing"
+        );
     }
 }
 

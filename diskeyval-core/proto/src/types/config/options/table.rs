@@ -189,7 +189,7 @@ fn discover(config: &mut Config, names: &str) -> Result<(), Unusable> {
     Ok(())
 }
 
-/// Also raises the limits that such a write has to pass. Their own options are applied later.
+/// Also raises the limits that such a write has to pass, even those of a file. Their own options are applied later.
 fn set_largest_write(config: &mut Config, key: usize, value: usize) {
     (config.limits.max_key, config.limits.max_value) = (key, value);
     // The check of the limits refuses more.

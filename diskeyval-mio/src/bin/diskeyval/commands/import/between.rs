@@ -12,6 +12,8 @@ use super::Pair;
 use super::writer::{ask, operation, send_batch};
 use crate::commands::{Target, print_part};
 use crate::exit::Failure;
+use crate::log;
+use crate::table::count;
 
 pub(in crate::commands) struct Between {
     after: u64,
@@ -19,6 +21,40 @@ pub(in crate::commands) struct Between {
     pub(super) is_dry_run: bool,
     /// The keys that a dry run has listed.
     pub(super) listed: usize,
+    /// How many keys were passed over for each reason.
+    passed_over: BTreeMap<Reason, u64>,
+}
+
+/// Why a key does not get the value that the file has for it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reason {
+    Absent,
+    WrittenBefore,
+    WrittenAfter,
+}
+
+impl Reason {
+    /// Returns the words before a key in the list of a dry run.
+    fn label(self) -> &'static str {
+        match self {
+            Reason::Absent => "absent",
+            Reason::WrittenBefore => "written before the range",
+            Reason::WrittenAfter => "written after the range",
+        }
+    }
+
+    /// Says what becomes of this number of keys.
+    fn summary(self, keys: u64) -> String {
+        match self {
+            Reason::Absent => format!(
+                "{} absent, since --between creates no key: to bring deleted keys back, import their lines without it",
+                count(keys, "key of the file stays", "keys of the file stay")
+            ),
+            Reason::WrittenBefore | Reason::WrittenAfter => {
+                format!("{} another value, {}", count(keys, "key keeps", "keys keep"), self.label())
+            }
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -40,12 +76,14 @@ struct Plan<'p> {
     /// The revision of the last read.
     revision: u64,
     pairs: Vec<(&'p Pair, u64)>,
+    /// The other pairs, except those whose keys have their values already.
+    passed_over: Vec<(&'p Pair, Reason)>,
 }
 
 impl Between {
     pub(in crate::commands) fn new(after: u64, until: u64, is_dry_run: bool) -> Result<Between, Failure> {
         match after < until {
-            true => Ok(Between { after, until, is_dry_run, listed: 0 }),
+            true => Ok(Between { after, until, is_dry_run, listed: 0, passed_over: BTreeMap::new() }),
             false => Err(Failure::input(
                 "the range begins after REVISION, so UNTIL has to be higher: check the numbers",
             )),
@@ -60,7 +98,7 @@ impl Between {
     ) -> Result<Result<(u64, usize), String>, Failure> {
         // A key that fails its check has left the range, so this ends.
         loop {
-            let Plan { revision, pairs: due } = match self.plan(target, pairs)? {
+            let Plan { revision, pairs: due, passed_over } = match self.plan(target, pairs)? {
                 Ok(plan) => plan,
                 Err(answer) => return Ok(Err(answer)),
             };
@@ -69,6 +107,7 @@ impl Between {
                 let line =
                     |(pair, revision): &(&Pair, u64)| format!("{revision} {}\n", text::escape(&pair.key));
                 print_part(due.iter().map(line).collect::<String>().as_bytes())?;
+                self.pass_over(&passed_over);
                 return Ok(Ok((revision, 0)));
             }
             let operations = due.iter().flat_map(|(pair, revision)| {
@@ -76,8 +115,29 @@ impl Between {
             });
             match send_batch(target, operations.collect())? {
                 Ok(done) if !done.applied => {}
-                done => return Ok(done.map(|done| (done.revision, due.len()))),
+                Ok(done) => {
+                    self.pass_over(&passed_over);
+                    return Ok(Ok((done.revision, due.len())));
+                }
+                Err(answer) => return Ok(Err(answer)),
             }
+        }
+    }
+
+    /// Counts the keys that a plan has left alone. A plan that fails is made again, so only one that was carried out counts.
+    fn pass_over(&mut self, pairs: &[(&Pair, Reason)]) {
+        for (pair, reason) in pairs {
+            *self.passed_over.entry(*reason).or_default() += 1;
+            if self.is_dry_run {
+                log::notice(&format!("{}: {}", reason.label(), text::escape(&pair.key)));
+            }
+        }
+    }
+
+    /// Says on stderr how many keys still differ from the file.
+    pub(super) fn report_passed_over(&self) {
+        for (reason, keys) in &self.passed_over {
+            log::warning(&reason.summary(*keys));
         }
     }
 
@@ -90,7 +150,7 @@ impl Between {
         // Of several lines for a key, the last one counts.
         let mut unread = BTreeMap::new();
         pairs.iter().for_each(|pair| _ = unread.insert(&pair.key[..], pair));
-        let mut plan = Plan { revision: 0, pairs: Vec::new() };
+        let mut plan = Plan { revision: 0, pairs: Vec::new(), passed_over: Vec::new() };
         while let Some((&first, &last)) = unread.keys().next().zip(unread.keys().next_back()) {
             // A range lacks its end, and a key after the last one may be too long.
             let call = match first == last {
@@ -112,14 +172,23 @@ impl Between {
             let mut read_to = first.to_vec();
             for found in page.pairs {
                 read_to = text::named(&found.key).unwrap_or_default();
-                let is_in_range = self.after < found.revision && found.revision <= self.until;
-                let is_due = |pair: &&Pair| is_in_range && text::name(&pair.value) != found.value;
-                plan.pairs
-                    .extend(unread.remove(&read_to[..]).filter(is_due).map(|pair| (pair, found.revision)));
+                let Some(pair) = unread.remove(&read_to[..]) else { continue };
+                if text::name(&pair.value) == found.value {
+                    continue;
+                }
+                if found.revision <= self.after {
+                    plan.passed_over.push((pair, Reason::WrittenBefore));
+                } else if found.revision > self.until {
+                    plan.passed_over.push((pair, Reason::WrittenAfter));
+                } else {
+                    plan.pairs.push((pair, found.revision));
+                }
             }
             // The keys that the page has passed are absent.
-            unread
-                .retain(|key, _| *key > first && if page.more { *key > &read_to[..] } else { *key == last });
+            let is_ahead =
+                |key: &[u8]| key > first && if page.more { key > &read_to[..] } else { key == last };
+            let absent = unread.extract_if(.., |key, _| !is_ahead(key));
+            plan.passed_over.extend(absent.map(|(_, pair)| (pair, Reason::Absent)));
         }
         Ok(Ok(plan))
     }

@@ -81,6 +81,9 @@ impl<'t> Writer<'t> {
         if self.left_out > 0 {
             log::warning(&format!("{} left out", count(self.left_out, "key is", "keys are")));
         }
+        if let Some(between) = &self.between {
+            between.report_passed_over();
+        }
         match (self.refusal, done) {
             (Some(answer), _) if written == 0 => Ok(answer),
             (Some(answer), _) => Ok(format!("unknown: only {are_written}: repeat the import ({answer})")),
