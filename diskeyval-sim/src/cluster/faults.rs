@@ -74,7 +74,17 @@ impl World<'_> {
         let group: Vec<usize> =
             places.into_iter().enumerate().filter(is_in_group).map(|(_, node)| node).collect();
         let is_split = |from: usize, to: usize| group.contains(&from) != group.contains(&to);
-        self.coverage.count_fault(kind);
+        let has_effect = match action {
+            Action::Partition | Action::OneWay => !self.network.pairs(is_split).is_empty(),
+            Action::Bridge => {
+                !self.network.pairs(|from, to| from != one && to != one && is_split(from, to)).is_empty()
+            }
+            Action::CutLink | Action::FlappingLink | Action::Hold | Action::SlowLink { .. } => one != other,
+            _ => true,
+        };
+        if has_effect {
+            self.coverage.count_fault(kind);
+        }
         self.count_during_change(during_change(action));
         self.see_fault();
         match action {

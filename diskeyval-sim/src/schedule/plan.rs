@@ -48,7 +48,7 @@ pub(crate) const BUDGET: Duration = Duration::from_secs(2);
 pub(crate) const KEYS_OF_A_TICK: u32 = 4096;
 
 /// Everything that decides a run.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Plan {
     /// The settings, which stay the same for the whole run.
     pub setting: Setting,
@@ -211,7 +211,7 @@ impl Rest {
 }
 
 /// A fault or a client request, with its time.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct Deed {
     /// The time since the start of the run.
     pub at: Duration,
@@ -220,7 +220,7 @@ pub struct Deed {
 }
 
 /// A fault or a client request.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub enum What {
     /// A client sends a request to a node.
     Ask(Ask),

@@ -114,7 +114,7 @@ impl Note {
             What::Event { node, text } => write!(f, "{}    {text}", name(*node)),
             What::Halt { node, text } => write!(f, "{}    halts: {text}", name(*node)),
             What::Phase { text } => write!(f, "==    {text}"),
-            What::Violation { rule, text, .. } => write!(f, "!!    {rule}: {text}"),
+            What::Violation { rule, text, .. } => write!(f, "!!    {rule}: {}", text.replace('\n', " ")),
         }
     }
 }

@@ -16,7 +16,8 @@ pub(crate) fn catch<T>(call: impl FnOnce() -> T) -> Result<T, String> {
         let others = take_hook();
         set_hook(Box::new(move |info| {
             if CATCHING.get() {
-                SAID.set(info.to_string().replace('\n', " "));
+                // The first line feed follows the location.
+                SAID.set(info.to_string().replacen('\n', " ", 1));
             } else {
                 others(info);
             }

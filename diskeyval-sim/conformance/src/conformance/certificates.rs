@@ -56,7 +56,8 @@ use crate::processes::lock;
 /// engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Log {
-    /// In events of `tracing`: the reason in a field `why`, and the node's name in a field `node`.
+    /// In events of `tracing`: the reason in a field `why`, and the node's name in a field `node`. The target does not
+    /// matter. An event with a field `peer` or `conn` counts only if it has the visitor's address in a field `from`.
     Tracing,
     /// It does not log the reason.
     Nowhere,

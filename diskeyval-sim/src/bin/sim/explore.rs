@@ -37,6 +37,7 @@ pub(crate) fn explore(args: &ExploreArgs) -> Result<ExitCode, Failure> {
         let option = match explored.end {
             End::Finished => continue,
             End::Violated(plan, violation) => {
+                let violation = violation.to_string().replace('\n', " ");
                 let head = format!("# found in the scope {name}\n# violated: {violation}\n");
                 return write_failing(&plan, &head, args.out.as_deref(), "cargo sim replay");
             }

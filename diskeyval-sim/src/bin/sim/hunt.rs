@@ -56,7 +56,7 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
     let mut passed = true;
     for (seed, violation) in &bag.failed {
         passed = false;
-        say(format_args!("seed {seed}: {violation}"));
+        say(format_args!("seed {seed}: {}", violation.to_string().replace('\n', " ")));
         say(format_args!("replay: cargo sim run --seed {seed}{}", args.wishes.typed()));
     }
     let unhit = bag.coverage.unhit();

@@ -19,9 +19,9 @@ use crate::exit::{Failure, VIOLATED, say};
 
 /// Runs a plan. `command` is the command that runs it again.
 pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Result<ExitCode, Failure> {
-    say(faults(plan));
     let started = Instant::now();
     let ran = observe(plan, seed, command, args)?;
+    say(faults(plan, &ran));
     match &ran.violation {
         None => say("verdict: passed\n"),
         Some(violation) => say(format_args!("verdict: failed, {} is violated\n", violation.rule)),
@@ -37,18 +37,40 @@ pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Re
     Ok(tell(&ran, command))
 }
 
-/// Returns a line with the kinds of faults in a plan, the most frequent first.
-fn faults(plan: &Plan) -> String {
-    let mut counts = BTreeMap::<String, usize>::new();
-    for deed in plan.deeds.iter().filter(|deed| matches!(deed.what, What::Disturb(_))) {
-        if let ["at", _, name, ..] = deed.to_string().split(' ').collect::<Vec<_>>()[..] {
-            *counts.entry(name.into()).or_default() += 1;
-        }
+/// Returns a line with the faults that have happened, and one with those of the plan that have not.
+fn faults(plan: &Plan, ran: &Ran) -> String {
+    let mut unclaimed: BTreeMap<String, u64> = ran.coverage.rows().into_iter().collect();
+    let (mut happened, mut omitted) = (BTreeMap::<String, usize>::new(), BTreeMap::new());
+    for deed in &plan.deeds {
+        let line = deed.to_string();
+        let (What::Disturb(disturbance), ["at", _, name, ..]) =
+            (&deed.what, &line.split(' ').collect::<Vec<_>>()[..])
+        else {
+            continue;
+        };
+        // A variant, such as `hold`, is counted with its fault. A fault that has no row has no condition either.
+        let row = if line.contains(" strength ") { disturbance.fault.name() } else { name };
+        let has_happened = unclaimed
+            .get_mut(&format!("fault: {row}"))
+            .is_none_or(|count| std::mem::replace(count, count.saturating_sub(1)) > 0);
+        *if has_happened { &mut happened } else { &mut omitted }.entry((*name).into()).or_default() += 1;
     }
+    let mut text =
+        format!("faults: {}", if happened.is_empty() { "none".into() } else { by_frequency(happened) });
+    // A violation ends the run before its later faults.
+    if !omitted.is_empty() && ran.violation.is_none() {
+        text += &format!(
+            "\nwithout effect: {} (after the end of `hostile`, or with no two nodes to separate)",
+            by_frequency(omitted)
+        );
+    }
+    text
+}
+
+fn by_frequency(counts: BTreeMap<String, usize>) -> String {
     let mut counts: Vec<_> = counts.into_iter().collect();
     counts.sort_by_key(|(_, count)| Reverse(*count));
-    let kinds: Vec<String> = counts.iter().map(|(name, count)| format!("{count} {name}")).collect();
-    format!("faults: {}", if kinds.is_empty() { "none".into() } else { kinds.join(", ") })
+    counts.iter().map(|(name, count)| format!("{count} {name}")).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns the lines of a schedule that are settings.

@@ -57,6 +57,27 @@ impl fmt::Display for Plan {
     }
 }
 
+/// Prints the schedule, which [`Plan::parse`] reads. The fields would mislead: newer faults are packed into those of older ones.
+impl fmt::Debug for Plan {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+/// Prints its line of a schedule.
+impl fmt::Debug for Deed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+/// Prints its line of a schedule, without the time.
+impl fmt::Debug for What {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
 impl fmt::Display for Setting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let span = |(from, to): (Duration, Duration)| format!("{} {}", Span(from), Span(to));

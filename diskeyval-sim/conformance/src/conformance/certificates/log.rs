@@ -31,7 +31,7 @@ struct Ear;
 
 impl Subscriber for Ear {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        metadata.is_event() && metadata.target().starts_with("diskeyval")
+        metadata.is_event()
     }
 
     fn new_span(&self, _: &Attributes<'_>) -> Id {
@@ -45,8 +45,8 @@ impl Subscriber for Ear {
     fn event(&self, event: &Event<'_>) {
         let mut said = Said::default();
         event.record(&mut said);
-        // For connections that the node has dialled, the reason is in its status.
-        if said.is_of_a_visitor {
+        // An event about a known peer or an open connection is no refusal of a visitor.
+        if said.has_address || !(said.has_peer || said.why.is_empty()) {
             lock(&SAID).push((said.node, said.why));
         }
     }
@@ -60,7 +60,8 @@ impl Subscriber for Ear {
 struct Said {
     node: String,
     why: String,
-    is_of_a_visitor: bool,
+    has_address: bool,
+    has_peer: bool,
 }
 
 impl Visit for Said {
@@ -68,7 +69,8 @@ impl Visit for Said {
         match field.name() {
             "node" => self.node = value.to_owned(),
             "why" => self.why = value.to_owned(),
-            "from" => self.is_of_a_visitor = true,
+            "from" => self.has_address = true,
+            "peer" | "conn" => self.has_peer = true,
             _ => {}
         }
     }

@@ -54,7 +54,8 @@ pub(super) fn kill_all(chosen: &[Mutant], names: &[String], args: &MutantsArgs) 
         say(format_args!("{name:<34} {scope:<14} {moves} {:<6} ({seconds:.1} s)", violation.rule));
         if let Some(file) = &args.shrink {
             let replay = format!("cargo sim mutants --only {name} --file");
-            return write_failing(&plan, &format!("# violated: {violation}\n"), Some(file), &replay);
+            let head = format!("# violated: {}\n", violation.to_string().replace('\n', " "));
+            return write_failing(&plan, &head, Some(file), &replay);
         }
     }
     say(format_args!("killed {killed}/{tried}"));
