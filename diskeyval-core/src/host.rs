@@ -1,16 +1,25 @@
 //! What adapters share of the operating system. Programs that embed a node need none of this: their adapter re-exports the types that
 //! its calls take and return.
 //!
-//! An adapter owns the sockets and TLS sessions between nodes, and decides how to wait. This module has the other parts:
+//! **A new adapter begins with [`adapter`]**, which gives it a whole node. The other items are its parts:
 //!
 //! | Task | Items |
 //! |---|---|
-//! | Start | [`bind`], [`prepare`] → [`PreparedNode`], [`prepare_client`] → [`PreparedClient`], [`Recorders`] |
-//! | Drive the engine | [`Turns`] calls your [`Adapter`]; [`Clock`], [`Inbox`], [`NodeState`], [`StopReason`] |
-//! | Offer calls to programs | [`Handle`] on a [`Link`], with your [`Runtime`]; [`Pending`], [`Lease`], [`Lock`], [`Watcher`], [`Mirror`], [`wait`] |
-//! | Store data | [`Directory`], [`Files`], [`DiskWorker`] |
-//! | Connect | [`resolve`], [`send`], [`dial_error`], [`Renewal`] |
-//! | Open ports, each with sockets and threads of its own | [`RedisPort`], [`Monitor`], [`Control`] and its [`command`]s |
+//! | Offer calls to programs | [`Handle`], with your [`Runtime`]; [`Pending`], [`Lease`], [`Lock`], [`Watcher`], [`Mirror`], [`SignalGuard`], [`wait`] |
+//! | Use sockets | [`bind`], [`send`] |
+//! | Drive an engine without [`adapter`] | [`prepare`], [`Recorders`], [`Link`], [`Turns`] with your [`Adapter`], [`DiskWorker`], [`Renewal`], [`RedisPort`], [`Monitor`], [`Control`] |
+//!
+//! An adapter that is built from the last row gets discovery, the size of its volume and signals. It keeps its own policy for floods,
+//! and gets no later duty that concerns connections.
+
+/// A whole node or client for any runtime. **The host decides; an adapter owns sockets, TLS sessions and the way to wait.**
+///
+/// Implement [`Io`](adapter::Io), call [`start`](adapter::start), and take the turns of the [`Driver`](adapter::Driver). The node then has
+/// all that those of `diskeyval-mio` and `diskeyval-smol` have: disk, discovery, limits for floods, renewal of certificates, and the
+/// ports for Redis clients and operators. "Writing an adapter" in the manual explains the example `tokio_adapter`.
+pub mod adapter {
+    pub use diskeyval_host::adapter::{Driver, Io, Ports, Report, Started, start, start_client};
+}
 
 // What programs see through an adapter.
 pub use diskeyval_host::{
@@ -24,8 +33,9 @@ pub use diskeyval_host::{
     Adapter, Answered, Backlog, Blocking, Campaign, Clock, Control, Directory, DiskBackend, DiskReport,
     DiskWorker, Encoding, Files, Handle, HolderWatcher, Inbox, Lease, Link, Lock, Loopback, Mirror, Monitor,
     NodeInfo, NodeState, Observe, Pending, PreparedClient, PreparedNode, Promise, Published, Recorders,
-    RedisPort, Renewal, Requester, Runtime, ServeRedis, Sleep, StopReason, Subscribers, Subscription,
-    TimeSource, Turns, Watcher, bind, dial_error, prepare, prepare_client, resolve, send, wait, within,
+    RedisPort, Renewal, Requester, Runtime, ServeRedis, SignalGuard, Sleep, StopReason, Subscribers,
+    Subscription, TimeSource, Turns, Watcher, bind, dial_error, prepare, prepare_client, resolve, send, wait,
+    within,
 };
 
 #[cfg(unix)]

@@ -46,7 +46,6 @@ mod node;
 
 #[cfg(feature = "dev-certs")]
 mod cluster;
-mod disk;
 mod driver;
 mod events;
 mod holder;
@@ -59,7 +58,6 @@ mod own_loop;
 mod pending;
 mod sync;
 mod threads;
-mod tls;
 mod typed;
 mod watcher;
 

@@ -9,9 +9,7 @@ use std::time::Duration;
 use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{BackupStream, Config, Error, Fault, NodeId, Peer, Read, StorageFault};
 use diskeyval_host::command::Operate;
-use diskeyval_host::{
-    Backlog, Monitor, NodeState, Notice, RedisPort, StartError, TooManyWatchers, bind, wait,
-};
+use diskeyval_host::{Backlog, NodeState, Notice, StartError, TooManyWatchers, bind, wait};
 
 use crate::events::Events;
 use crate::notifier::SubscriptionId;
@@ -194,19 +192,19 @@ impl Node {
     /// Returns the address of the monitor, if one is configured ([`Config::monitor`](crate::Config::monitor)). If port 0 was
     /// configured, it has the real port.
     pub fn monitor_addr(&self) -> Option<SocketAddr> {
-        self.inner.monitor.as_ref().map(Monitor::local_addr)
+        self.inner.ports.monitor_addr()
     }
 
     /// Returns the address for Redis clients, if one is configured ([`Config::redis`](crate::Config::redis)). If port 0 was
     /// configured, this has the real port.
     pub fn redis_addr(&self) -> Option<SocketAddr> {
-        self.inner.redis.as_ref().map(RedisPort::local_addr)
+        self.inner.ports.redis_addr()
     }
 
     /// Returns the address of the sentinel port, if one is configured ([`Redis::sentinel`](crate::Redis::sentinel)). If port 0 was
     /// configured, this has the real port.
     pub fn redis_sentinel_addr(&self) -> Option<SocketAddr> {
-        self.inner.redis.as_ref()?.sentinel_addr()
+        self.inner.ports.redis_sentinel_addr()
     }
 
     /// Returns the peers from the configuration of this node. For the present members, use [`members`](Node::members).

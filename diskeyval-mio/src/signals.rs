@@ -61,6 +61,6 @@ impl<K> Store<K> {
     #[doc(alias = "SIGTERM")]
     #[doc(alias = "graceful_shutdown")]
     pub fn end_on_signals(&self) -> Result<SignalGuard, StartError> {
-        diskeyval_host::SignalGuard::new(self.handle.link()).map(SignalGuard)
+        self.handle.end_on_signals().map(SignalGuard)
     }
 }

@@ -22,12 +22,13 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use diskeyval_core::{Command, Error, IntoBytes, NodeId, Outcome, Read, Versioned, View};
-use diskeyval_host::{Control, Handle, Monitor, RedisPort, StartError, wait};
+use diskeyval_host::adapter::Ports;
+use diskeyval_host::{Handle, StartError, wait};
 
 use crate::driver::{Driving, Shared};
 use crate::pending::Pending;
 use crate::sync::lock;
-use crate::threads::{run_node, wait_of_port};
+use crate::threads::run_node;
 use crate::watcher::Watcher;
 pub use any::AnyStore;
 pub use expiry::Campaign;
@@ -90,7 +91,7 @@ pub mod kind {
 /// - `dkv-<id>-disk` reads and writes files, if the node has a directory (`persistence`).
 /// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`). On Linux, it runs the protocol in the same
 ///   way while frequent requests come one at a time. `dkv-<id>-redis-files` watches the files of the port.
-/// - `dkv-<id>-certs` checks for renewed certificates, if the node has certificate files (`tls_files`).
+/// - `dkv-<id>-certs` runs for each check of the certificate files (`tls_files`), and `dkv-<id>-dns` resolves names.
 pub type Node = Store<kind::Node>;
 
 /// A program that uses a cluster without being a member. Its methods do what those of a [`Node`] do.
@@ -133,9 +134,7 @@ pub(crate) struct Inner {
     pub(crate) shared: Arc<Shared>,
     pub(crate) local_addr: SocketAddr,
     pub(crate) threads: Mutex<Vec<JoinHandle<()>>>,
-    pub(crate) control: Option<Control>,
-    pub(crate) monitor: Option<Monitor>,
-    pub(crate) redis: Option<RedisPort>,
+    pub(crate) ports: Ports,
 }
 
 /// # Readiness, shutdown, time limits, and calls that do not wait
@@ -186,32 +185,18 @@ impl<K> Store<K> {
                 let _ = thread.join();
             }
         }
-        self.inner.control.iter().for_each(Control::close);
-        self.inner.monitor.iter().for_each(Monitor::close);
-        self.inner.redis.iter().for_each(RedisPort::close);
+        self.inner.ports.close();
     }
 
     /// Stops the node, as [`end`](Node::end) does, but returns at once.
     ///
     /// Prefer [`end`](Store::end), unless the caller must not wait.
     pub fn stop(&self) {
-        diskeyval_host::release_and_stop(&self.handle);
+        self.handle.release_and_stop();
     }
 
-    /// Returns the handle to a new node or client, and serves its control socket, its monitor and Redis clients. This does not keep
-    /// the node running.
-    pub(crate) fn of(inner: Inner, budget: Duration) -> Result<Store<K>, StartError> {
-        let handle = Handle::new(inner.shared.link.clone(), budget);
-        let store = Store { handle, inner: Arc::new(inner), kind: PhantomData };
-        let (inner, handle) = (&store.inner, store.handle.clone());
-        inner.redis.iter().for_each(|redis| redis.reload_with(&handle));
-        let node = move || Some(handle.clone());
-        inner.control.as_ref().map_or(Ok(()), |control| control.serve(node.clone()))?;
-        if let Some(redis) = &inner.redis {
-            redis.serve_with(node.clone(), wait_of_port(inner.shared.clone()))?;
-        }
-        inner.monitor.as_ref().map_or(Ok(()), |monitor| monitor.serve(node))?;
-        Ok(store)
+    pub(crate) fn of(handle: Handle, inner: Inner) -> Store<K> {
+        Store { handle, inner: Arc::new(inner), kind: PhantomData }
     }
 
     /// Runs the engine on a thread of its own.

@@ -1,22 +1,27 @@
-//! The suite that every adapter has to pass, with nodes of all kinds in each cluster: on a thread of mio's adapter, in a loop
-//! of the program's own, and on smol.
+//! Suites that every adapter has to pass, with nodes of all kinds in each cluster: on a thread of mio's adapter, in a loop
+//! of the program's own, on smol, and on the example adapter for tokio.
 
 use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use diskeyval_core::host::Handle;
 use diskeyval_core::{Answer, Config, Request};
 use diskeyval_mio::Driver;
-use diskeyval_sim::conformance::{self, Adapter, Node};
+use diskeyval_sim::conformance::{self, Adapter, Node, duties};
 
 #[path = "suites/adapter.rs"]
 mod on_mio;
 #[path = "../../diskeyval-smol/tests/suites/adapter.rs"]
 mod on_smol;
+#[path = "../../diskeyval-sim/tests/product/on_tokio.rs"]
+mod on_tokio;
+#[path = "../../diskeyval-sim/tests/product/suites.rs"]
+mod suites;
 
 fn main() -> ExitCode {
-    conformance::main(&Mixed)
+    suites::main(&[("conformance", || conformance::main(&Mixed)), ("duties", || duties::main(&Mixed))])
 }
 
 struct Mixed;
@@ -25,12 +30,22 @@ enum Started {
     Mio(on_mio::Started),
     OwnLoop(on_mio::Started, Mutex<Option<JoinHandle<()>>>),
     Smol(on_smol::Started),
+    Tokio(on_tokio::Store),
 }
 
 impl Adapter for Mixed {
     type Node = Started;
 
     fn start(&self, config: Config) -> Result<Started, String> {
+        if let Some(discovery) = &config.discovery {
+            // The first replica is the one that hands over.
+            match discovery.names.iter().position(|name| name.port() == config.port) {
+                Some(0) => return on_tokio::Tokio.start(config).map(Started::Tokio),
+                Some(1) => return on_mio::Mio.start(config).map(Started::Mio),
+                Some(2) => return on_smol::Smol.start(config).map(Started::Smol),
+                _ => return start_in_own_loop(config),
+            }
+        }
         match config.node_id.as_str().bytes().last().map(|digit| digit % 3) {
             Some(0) => on_mio::Mio.start(config).map(Started::Mio),
             Some(1) => on_smol::Smol.start(config).map(Started::Smol),
@@ -48,6 +63,7 @@ impl Node for Started {
         match self {
             Started::Mio(node) | Started::OwnLoop(node, _) => node.ask(request, budget),
             Started::Smol(node) => node.ask(request, budget),
+            Started::Tokio(node) => node.ask(request, budget),
         }
     }
 
@@ -61,6 +77,17 @@ impl Node for Started {
                 }
             }
             Started::Smol(node) => node.stop(),
+            Started::Tokio(node) => node.stop(),
+        }
+    }
+}
+
+impl AsRef<Handle> for Started {
+    fn as_ref(&self) -> &Handle {
+        match self {
+            Started::Mio(node) | Started::OwnLoop(node, _) => node.as_ref(),
+            Started::Smol(node) => node.as_ref(),
+            Started::Tokio(node) => node.as_ref(),
         }
     }
 }

@@ -47,7 +47,6 @@ mod node;
 mod blocking;
 #[cfg(feature = "dev-certs")]
 mod cluster;
-mod disk;
 mod driver;
 mod events;
 mod executor;

@@ -3,23 +3,22 @@
 #[cfg(all(test, feature = "dev-certs"))]
 mod tests;
 
+use std::convert::Infallible;
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
-use std::time::Duration;
 
-use diskeyval_core::{ClientConfig, ClientEngine, Config, Engine, Limits};
-use diskeyval_host::{
-    Control, Directory, DiskBackend, Files, Handle, Link, Loopback, Monitor, NodeInfo, PreparedClient,
-    PreparedNode, Promise, Recorders, RedisPort, Renewal, Runtime, StartError, Turns, bind, prepare,
-    prepare_client,
-};
-use smol::{Executor, unblock};
+use diskeyval_core::host::adapter::{Started, start_client};
+use diskeyval_core::host::{Directory, DiskBackend, Files, StartError, bind};
+use diskeyval_core::{ClientConfig, Config, DiskDone, DiskError, DiskOp};
+use diskeyval_host::PortWait;
+use diskeyval_host::adapter::hooks::{assemble, serve_ports};
+use smol::channel::{Receiver, Sender, bounded};
+use smol::unblock;
 
-use crate::disk::Disk;
-use crate::driver::{Driver, Ending, Home, Parts, Shared};
+use crate::driver::{Driver, Parts, Shared};
 use crate::net::Net;
-use crate::store::{Client, Inner, Node};
-use crate::timer::Timers;
+use crate::store::{Client, Inner, Node, Store};
+use crate::timer::{DriverTimer, Timers};
 use crate::waker::DriverWaker;
 
 /// # Starting a node
@@ -60,99 +59,65 @@ pub(crate) async fn start(
 async fn start_with<P: DiskBackend>(
     listener: Option<TcpListener>,
     mut config: Config,
-    on: impl FnOnce(Directory) -> P,
+    on: impl FnOnce(Directory) -> P + Send + 'static,
 ) -> Result<(Node, Driver), StartError> {
     #[cfg(windows)]
     let listener = match listener {
         None => Some(bind_when_free(&config).await?),
         given => given,
     };
+    let (waker, (in_use, directory)) = (Arc::new(DriverWaker::default()), bounded(1));
+    let wake = wake(&waker);
     // Resolving names and opening directories may block.
-    let (listener, config, ground, control, monitor, redis, recorders) = unblock(move || {
+    let (listener, started) = unblock(move || {
         let listener = listener.map_or_else(|| bind(&config), Ok)?;
-        let ground = prepare(&listener, &mut config)?;
-        let (control, monitor) = (Control::bind(&config)?, Monitor::bind(&config)?);
-        let redis = RedisPort::bind(&config)?;
-        let recorders = Recorders::open(&config, &ground.settings, &ground.seed)?;
-        Ok::<_, StartError>((listener, config, ground, control, monitor, redis, recorders))
+        let backend = |directory| Held { backend: on(directory), _in_use: in_use };
+        let (started, _) = assemble(&listener, &mut config, Timers, wake, backend)?;
+        serve_ports(&started, PortWait::block)?;
+        Ok::<_, StartError>((listener, started))
     })
     .await?;
-    let PreparedNode { settings, policy, renewal, seed, local_addr, directory } = ground;
-    let listener = listener.try_into().map_err(|source| StartError::io("watch sockets", source))?;
-    let (executor, waker) = (Executor::new(), Arc::new(DriverWaker::default()));
-    let node = settings.node_id().clone();
-    let net = Net::new(
-        Some(listener),
-        node.clone(),
-        &policy,
-        settings.rpc_timeout(),
-        settings.limits(),
-        waker.clone(),
-        &executor,
-    );
-    net.watch_loopback(Loopback::new(&config, local_addr));
-    let volume = directory.as_ref().map(diskeyval_host::VolumeGauge::of);
-    let disk = directory.map(|directory| Disk::start(node.clone(), on(directory), waker.clone()));
-    let limits = settings.limits().clone();
-    let turns =
-        Turns::new(node.clone(), Engine::open(settings, seed), disk.is_some(), config.election_timeout)
-            .recorded_by(recorders)
-            .on_volume(volume);
-    let about = NodeInfo::node(&config);
-    let (shared, driver) = assemble(about, turns, net, disk, &limits, renewal, (executor, waker));
-    diskeyval_host::discover(&config, &shared.link, local_addr)?;
-    let inner = Inner { shared, local_addr, control, monitor, redis, is_own: true };
-    Ok((Node::of(inner, config.proposal_timeout)?, driver))
+    with_sockets(started, Some(listener), waker, Some(directory))
 }
 
 /// Creates a client and its driver.
 pub(crate) async fn connect(config: ClientConfig) -> Result<(Client, Driver), StartError> {
-    let timeout = config.timeout;
-    let PreparedClient { settings, policy, renewal, seed } = unblock(move || prepare_client(&config)).await?;
-    let (executor, waker) = (Executor::new(), Arc::new(DriverWaker::default()));
-    let (name, limits) = (settings.name().clone(), Limits::default());
-    let net = Net::new(None, name.clone(), &policy, DIAL_WITHIN, &limits, waker.clone(), &executor);
-    let turns = Turns::new(name.clone(), ClientEngine::open(settings, seed), false, Duration::ZERO);
-    let about = NodeInfo::client(name);
-    let (shared, driver) = assemble(about, turns, net, None, &limits, renewal, (executor, waker));
-    let local_addr = (Ipv4Addr::UNSPECIFIED, 0).into();
-    let inner = Inner { shared, local_addr, control: None, monitor: None, redis: None, is_own: true };
-    Ok((Client::of(inner, timeout)?, driver))
+    let waker = Arc::new(DriverWaker::default());
+    let wake = wake(&waker);
+    with_sockets(unblock(move || start_client(&config, Timers, wake)).await?, None, waker, None)
 }
 
-/// The time of a client for a TLS handshake.
-const DIAL_WITHIN: Duration = Duration::from_secs(2);
-
-/// Creates what a handle and a driver share, and the driver.
-fn assemble(
-    about: NodeInfo,
-    turns: Turns<Promise>,
-    net: Net,
-    disk: Option<Disk>,
-    limits: &Limits,
-    renewal: Renewal,
-    (executor, waker): (Executor<'static>, Arc<DriverWaker>),
-) -> (Arc<Shared>, Driver) {
-    let driver = waker.clone();
-    let wake = move || driver.wake();
-    let node = about.id.clone();
-    let link = Arc::new(Link::new(about, limits, Some(renewal), Timers, wake).with_flight(turns.flight()));
-    if let Some(span) = link.look_every() {
-        executor.spawn(watch_files(Handle::new(link.clone(), span), span)).detach();
-    }
-    let directory = disk.as_ref().map(Disk::in_use);
-    let shared = Arc::new(Shared { link, directory });
-    let parts = Parts { turns, node, net, disk, waker, shared: shared.clone() };
-    let home = Home { executor, ending: Ending(shared.clone()) };
-    (shared, Driver::of(parts.run(home)))
+fn wake(waker: &Arc<DriverWaker>) -> impl Fn() + Send + Sync + use<> {
+    let waker = waker.clone();
+    move || waker.notify()
 }
 
-/// Checks for new certificate files at regular intervals. It ends with the executor.
-async fn watch_files(handle: Handle, span: Duration) {
-    loop {
-        Timers.sleep(span).await;
-        let link = handle.link().clone();
-        unblock(move || link.look_at_files(span)).await;
+fn with_sockets<K>(
+    Started { handle, driver, ports, .. }: Started,
+    listener: Option<TcpListener>,
+    waker: Arc<DriverWaker>,
+    directory: Option<Receiver<Infallible>>,
+) -> Result<(Store<K>, Driver), StartError> {
+    let no_sockets = |source| StartError::io("watch sockets", source);
+    let local_addr = listener
+        .as_ref()
+        .map_or(Ok((Ipv4Addr::UNSPECIFIED, 0).into()), TcpListener::local_addr)
+        .map_err(no_sockets)?;
+    let net = Net::new(listener, waker.clone()).map_err(no_sockets)?;
+    let shared = Shared { link: handle.link().clone(), directory };
+    let parts = Parts { net, waker, timer: DriverTimer::default(), driver };
+    Ok((Store::of(handle, Inner { shared, local_addr, ports, is_own: true }), Driver::of(parts.run())))
+}
+
+/// A disk that closes a channel after it has released its directory.
+struct Held<P> {
+    backend: P,
+    _in_use: Sender<Infallible>,
+}
+
+impl<P: DiskBackend> DiskBackend for Held<P> {
+    fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
+        self.backend.perform(what)
     }
 }
 
@@ -171,7 +136,7 @@ async fn bind_when_free(config: &Config) -> Result<TcpListener, StartError> {
             Err(StartError::Bind { source, .. }) if source.kind() == std::io::ErrorKind::AddrInUse => {}
             result => return result,
         }
-        Timers.sleep(Duration::from_millis(20)).await;
+        smol::Timer::after(std::time::Duration::from_millis(20)).await;
     }
     attempt().await
 }

@@ -21,7 +21,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_core::{Command, Error, IntoBytes, NodeId, Outcome, Read, Versioned, View};
-use diskeyval_host::{Control, Handle, Monitor, RedisPort, StartError};
+use diskeyval_host::adapter::Ports;
+use diskeyval_host::{Handle, StartError};
 
 use crate::blocking::undertake;
 use crate::driver::{Driver, Shared};
@@ -121,11 +122,9 @@ pub(crate) struct KeepsClient {
 
 /// What all handles share. Dropping the last one stops the node.
 pub(crate) struct Inner {
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) shared: Shared,
     pub(crate) local_addr: SocketAddr,
-    pub(crate) control: Option<Control>,
-    pub(crate) monitor: Option<Monitor>,
-    pub(crate) redis: Option<RedisPort>,
+    pub(crate) ports: Ports,
     /// Whether this adapter has started the node, and so has to stop it.
     pub(crate) is_own: bool,
 }
@@ -175,14 +174,9 @@ impl<K> Store<K> {
     pub async fn end(&self) {
         self.stop();
         self.inner.shared.ended().await;
-        if self.inner.control.is_some() || self.inner.monitor.is_some() || self.inner.redis.is_some() {
+        if !self.handle.is_client() && self.inner.is_own {
             let inner = self.inner.clone();
-            let close = move || {
-                inner.control.iter().for_each(Control::close);
-                inner.monitor.iter().for_each(Monitor::close);
-                inner.redis.iter().for_each(RedisPort::close);
-            };
-            undertake(close).await;
+            undertake(move || inner.ports.close()).await;
         }
     }
 
@@ -190,21 +184,11 @@ impl<K> Store<K> {
     ///
     /// Prefer [`end`](Store::end), unless the caller must not wait.
     pub fn stop(&self) {
-        diskeyval_host::release_and_stop(&self.handle);
+        self.handle.release_and_stop();
     }
 
-    /// Returns the handle to a new node or client, and serves its control socket, its monitor and Redis clients. This does not keep
-    /// the node running.
-    pub(crate) fn of(inner: Inner, budget: Duration) -> Result<Store<K>, StartError> {
-        let handle = Handle::new(inner.shared.link.clone(), budget);
-        let store = Store { handle, inner: Arc::new(inner), kind: PhantomData };
-        let (inner, handle) = (&store.inner, store.handle.clone());
-        inner.redis.iter().for_each(|redis| redis.reload_with(&handle));
-        let node = move || Some(handle.clone());
-        inner.control.as_ref().map_or(Ok(()), |control| control.serve(node.clone()))?;
-        inner.redis.as_ref().map_or(Ok(()), |redis| redis.serve(node.clone()))?;
-        inner.monitor.as_ref().map_or(Ok(()), |monitor| monitor.serve(node))?;
-        Ok(store)
+    pub(crate) fn of(handle: Handle, inner: Inner) -> Store<K> {
+        Store { handle, inner: Arc::new(inner), kind: PhantomData }
     }
 
     /// Runs the driver on that thread, and waits until the directory is read.
@@ -310,10 +294,9 @@ impl Drop for Inner {
 /// Makes a node of one that something else drives, such as `diskeyval_sim::test`. Dropping it does not stop that node.
 impl From<Handle> for Node {
     fn from(handle: Handle) -> Node {
-        let shared = Arc::new(Shared { link: handle.link().clone(), directory: None });
+        let shared = Shared { link: handle.link().clone(), directory: None };
         let local_addr = SocketAddr::from(([0, 0, 0, 0], 0));
-        let inner = Inner { shared, local_addr, control: None, monitor: None, redis: None, is_own: false };
-        Store { handle, inner: Arc::new(inner), kind: PhantomData }
+        Store::of(handle, Inner { shared, local_addr, ports: Ports::default(), is_own: false })
     }
 }
 

@@ -1,8 +1,8 @@
 //! Wakes the driver when another task or thread has something for it.
 
 use std::future::poll_fn;
-use std::sync::Mutex;
-use std::task::{Context, Poll, Waker};
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll, Wake, Waker};
 
 use crate::lock;
 
@@ -17,7 +17,7 @@ struct State {
 }
 
 impl DriverWaker {
-    pub(crate) fn wake(&self) {
+    pub(crate) fn notify(&self) {
         let mut state = lock(&self.0);
         state.woken = true;
         let listener = state.listener.take();
@@ -28,7 +28,7 @@ impl DriverWaker {
         }
     }
 
-    /// Waits until `wake` was called since the last wait.
+    /// Waits until `notify` was called since the last wait.
     pub(crate) async fn woken(&self) {
         poll_fn(|context| self.poll_woken(context)).await;
     }
@@ -43,6 +43,12 @@ impl DriverWaker {
     }
 }
 
+impl Wake for DriverWaker {
+    fn wake(self: Arc<Self>) {
+        self.notify();
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use futures_lite::future::{block_on, poll_once};
@@ -52,13 +58,13 @@ mod tests {
     #[test]
     fn a_wake_up_is_seen_once_whether_it_comes_before_or_during_the_wait() {
         let waker = DriverWaker::default();
-        waker.wake();
-        waker.wake();
+        waker.notify();
+        waker.notify();
         block_on(async {
             waker.woken().await;
             let mut woken = std::pin::pin!(waker.woken());
             assert_eq!(poll_once(&mut woken).await, None);
-            waker.wake();
+            waker.notify();
             assert_eq!(poll_once(&mut woken).await, Some(()));
         });
     }
@@ -68,7 +74,7 @@ mod tests {
         let waker = DriverWaker::default();
         block_on(async {
             assert_eq!(poll_once(waker.woken()).await, None);
-            waker.wake();
+            waker.notify();
             assert_eq!(poll_once(waker.woken()).await, Some(()));
         });
     }

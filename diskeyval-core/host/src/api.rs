@@ -6,5 +6,7 @@ pub(crate) mod notice;
 pub(crate) mod results;
 pub(crate) mod signals;
 pub(crate) mod store_config;
+#[cfg(feature = "inspect")]
+pub(crate) mod system;
 pub(crate) mod typed;
 pub(crate) mod watch;

@@ -11,5 +11,6 @@ pub(crate) mod permissions;
 pub(crate) mod recover;
 pub(crate) mod restore;
 pub(crate) mod text_files;
+pub(crate) mod thread;
 pub(crate) mod volume;
 pub(crate) mod worker;

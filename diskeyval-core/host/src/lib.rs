@@ -1,8 +1,11 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+pub mod adapter;
 mod api;
+mod clock;
 pub mod command;
+mod crypto;
 #[cfg(feature = "dev-certs")]
 mod dev;
 mod disk;
@@ -20,7 +23,7 @@ mod troubles;
 pub use api::handle::{
     Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView,
     NodeInfo, Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription,
-    Transaction, Watcher, release_and_stop, shut_down, wait, within, without_waiting,
+    Transaction, Watcher, shut_down, wait, within, without_waiting,
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
@@ -29,6 +32,7 @@ pub use api::signals::{SignalGuard, exit_at_second_interrupt};
 pub use api::store_config::StoreConfig;
 pub use api::typed::{Codec, Encoding, TypedPage, TypedUpdate};
 pub use api::watch::{Watch, WatchEvent, WatchState};
+pub use clock::{Clock, TimeSource};
 #[cfg(feature = "dev-certs")]
 pub use dev::certs;
 #[cfg(feature = "dev-certs")]
@@ -39,11 +43,11 @@ pub use disk::files::{DiskBackend, Files, completes_with, describe_disk_op};
 pub use disk::recover::{RecoverError, Recoverable, Recovered};
 pub use disk::restore::{restore, restore_named};
 pub use disk::text_files::{describe_lookalike, read_pem, read_text};
+pub use disk::thread::DiskThread;
 pub use disk::volume::VolumeGauge;
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
 pub use diskeyval_proto::internal::{BuildIdHasher, EngineExt, SettingsExt, is_lock_key, options};
 pub use diskeyval_redis::copied as redis_keys;
-pub use driver::clock::{Clock, TimeSource};
 pub use driver::dropped_writes::DroppedWrites;
 pub use driver::event_log::EventLog;
 pub use driver::inbox::{Admission, Inbox, InboxMessage, Requester};
@@ -51,20 +55,18 @@ pub use driver::memory::dedicate_process;
 pub use driver::node_state::{NodeState, StopReason};
 pub use driver::overrides::is_off_in_vain;
 pub use driver::recorders::{FlightHandle, PendingRecordings, Recorders};
-pub use driver::start::{
-    PreparedClient, PreparedNode, bind, client_name, dial_error, prepare, prepare_client, resolve,
-};
+pub use driver::start::{PreparedClient, PreparedNode, bind, client_name, prepare, prepare_client};
 pub use driver::turns::{Adapter, Answered, Driven, Tickets, Turns};
 pub use error::{StartError, io_error_text};
-pub use net::discovery::{choose_id, discover};
+pub use net::connections::Connections;
+pub use net::discovery::choose_id;
 pub use net::file_limit::{ConnectionKind, check_file_limit, raise_file_limit};
-pub use net::handshakes::{Handshakes, Room};
 pub use net::inbound::{AcceptErrors, InboundConnections};
 pub use net::loopback::Loopback;
-pub use net::renewal::{ExpiryWarnings, Renewal, RenewalError, client_certificates};
-pub use net::rotation::Rotation;
+pub use net::renewal::{ExpiryWarnings, Renewal, RenewalError};
 pub use net::secret::{new_secret, readable_secret_warning};
 pub use net::send::send;
+pub use net::sockets::{dial_error, resolve};
 pub use ports::CONTROL_SOCKET;
 pub use ports::control::{Control, ControlStream, TRY_AGAIN, connect};
 pub use ports::monitor::{Monitor, Observe, openmetrics};

@@ -1,5 +1,6 @@
 //! The targets of log events. Programs filter by them, so they keep their released names wherever the code is.
 
+pub(crate) const CONNECTIONS: &str = "diskeyval_core::host::connections";
 pub(crate) const DISK_WORKER: &str = "diskeyval_core::host::worker";
 pub(crate) const EVENTS: &str = "diskeyval_core::host::journal";
 pub(crate) const FILES: &str = "diskeyval_core::host::files";

@@ -2,6 +2,7 @@
 
 pub(crate) mod connections;
 pub(crate) mod control;
+mod for_handle;
 pub(crate) mod monitor;
 pub(crate) mod redis;
 

@@ -8,15 +8,14 @@
 mod context;
 mod driver;
 mod rare;
-mod system;
 mod timers;
 
-pub use context::{Admission, Call, Context, LocalRead};
+pub use context::{Admission, Call, Context};
 pub use diskeyval_proto::internal::{HANDOVER_LIMIT, node_of_superblock, out_of_memory};
 pub use driver::{Asked, Driver, Output};
-pub use system::{Rare, Signalled, System};
 
-use crate::Handle;
+use crate::api::handle::Handle;
+pub use crate::api::system::{LocalRead, Rare, Signalled, System};
 
 /// Answers `GET /ready`.
 ///

@@ -121,6 +121,7 @@ extend!(ConfigExt for Config {
 
 extend!(EngineExt for Engine {
     fn prepare_apply(&self) { self.prepare_apply() }
+    fn replica_settings(&self) -> Option<&Settings> { self.replica_settings() }
     fn reader(&self) -> Option<Reader> { self.reader() }
     fn watch_steps(&self) -> u64 { self.watch_steps() }
     fn has_settled(&self) -> bool { self.has_settled() }
@@ -185,6 +186,9 @@ extend!(RequestExt for Request {
 
 extend!(SettingsExt for Settings {
     fn apply_later(&mut self) { self.applies_later = true }
+    fn set_listener(&mut self, bound: core::net::SocketAddr, advertised: Option<crate::Address>) { self.listener = Some((bound, advertised)) }
+    fn listener(&self) -> Option<&(core::net::SocketAddr, Option<crate::Address>)> { self.listener.as_ref() }
+    fn discovery(&self) -> Option<&crate::Discovery> { self.discovery.as_ref() }
     fn set_joins(&mut self) { self.joins = true }
     fn set_simulated_version(&mut self) { self.version = crate::types::ProgramVersion::SIMULATED }
 });

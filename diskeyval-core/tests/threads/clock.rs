@@ -7,6 +7,8 @@ use std::ops::{Add, Deref};
 use std::sync::{Arc, LockResult};
 use std::time::Duration;
 
+// The inbox names this type.
+pub(crate) use diskeyval_host::Clock;
 use shuttle::sync::{Mutex, MutexGuard, WaitTimeoutResult};
 use shuttle::thread::{self, Thread, ThreadId};
 

@@ -1,11 +1,14 @@
 //! A model of the driver, around the engine of a single node. It calls the inbox, the local reads and the notifier in the order of
-//! `host/src/driver/turns.rs` and `diskeyval-mio/src/driver.rs`.
+//! `host/src/driver/turns.rs` and `host/src/adapter/driver.rs`.
 
 use std::io;
 use std::time::Duration;
 
 use diskeyval_core::{Answer, Config, Effect, Engine, Error, Input, Instant, Refusal, Seed};
 use diskeyval_host::{EngineExt, StopReason, Tickets};
+// The inbox names these modules of the host.
+pub(crate) use diskeyval_host as dropped_writes;
+pub(crate) use diskeyval_host as node_state;
 use shuttle::thread;
 
 use crate::host::inbox::{Inbox, InboxMessage, Requester};

@@ -41,17 +41,14 @@ mod host {
     pub(crate) mod local_reads;
 }
 
-/// The inbox has a field of this type.
-mod ports {
-    pub(crate) mod redis {
-        pub(crate) enum RedisFiles {}
-    }
-}
-
-/// And of this one.
+/// The inbox names these two modules of the host.
 mod troubles {
     #[derive(Default)]
     pub(crate) struct Troubles;
+}
+
+mod net {
+    pub(crate) use diskeyval_host as renewal;
 }
 
 use std::cell::Cell;
@@ -63,7 +60,6 @@ use std::{env, process};
 // The included files expect these names at the root of their crate.
 use adapter::{loan, notifier, threads};
 use diskeyval_core::Limits;
-use diskeyval_host::{Clock, DroppedWrites, RenewalError, StopReason};
 
 use scenarios::{SCENARIOS, Scenario};
 

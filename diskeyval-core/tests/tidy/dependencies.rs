@@ -1,9 +1,9 @@
-//! The dependency map: which crates each crate may depend on, and which modules each module of the engine and the simulator may name.
+//! The dependency map: which crates each crate may depend on, and which modules each module of the engine, the host and the simulator may name.
 
 use std::collections::BTreeSet;
 use std::fs;
 
-use crate::code::{is_word, strangers};
+use crate::code::{found, is_word, strangers};
 use crate::{ENGINE, report, root, sources};
 
 /// For each package: all its dependencies for programs, and the reason. Tests may use others.
@@ -184,6 +184,46 @@ const WIRING: &str = "wiring";
 /// Everything may use these: the mutants, which have no code outside the tests of the simulator, and plain containers.
 pub(crate) const ALL_MAY_NAME: &[&str] = &["mutants", "small"];
 
+const HOST: &str = "diskeyval-core/host/src/";
+
+/// The files and folders of the host. Each may name only those before it.
+const HOST_ORDER: &[&str] = &[
+    "log",
+    "sync",
+    "error",
+    "takeover",
+    "clock",
+    "crypto",
+    "troubles",
+    "disk",
+    "net",
+    "driver",
+    "api",
+    "command",
+    "ports",
+    "adapter",
+    "dev",
+    "simulation",
+];
+
+/// For each adapter: the names that its library takes from `diskeyval-host`, although `diskeyval_core::host` does not export them. They
+/// serve the calls of programs, or speed. A duty of a node belongs into `host::adapter`, where every adapter gets it.
+const PRIVATE_NAMES: &[(&str, &[&str])] = &[("diskeyval-mio/src/", &[]), ("diskeyval-smol/src/", &[])];
+
+/// With these, an adapter would start or drive a node in a second way.
+const PARTS_OF_THE_DRIVER: &[&str] = &[
+    "Turns",
+    "prepare",
+    "prepare_client",
+    "Recorders",
+    "Link::new",
+    "Connections",
+    "DiskWorker",
+    "DiskThread",
+    "Renewal",
+    "Loopback",
+];
+
 const SIM: &str = "diskeyval-sim/src/";
 
 /// The folders of the simulator. Each may name only those before it.
@@ -266,6 +306,49 @@ fn a_later_part_is_found_by_any_path() {
     assert_eq!(upward_names("state/quota.rs", "use super::super::{peers, own};"), [""]);
     assert_eq!(upward_names("new.rs", ""), ["new"]);
     assert!(upward_names("wiring/asking.rs", code).is_empty());
+}
+
+#[test]
+fn the_folders_of_the_host_keep_their_order() {
+    let mut broken = Vec::new();
+    for (path, code) in sources(&[HOST]) {
+        let part = path[HOST.len()..].split(['/', '.']).next().unwrap_or_default();
+        let Some(place) = HOST_ORDER.iter().position(|one| *one == part) else {
+            broken.extend((part != "lib").then(|| format!("{path} is in no folder of HOST_ORDER")));
+            continue;
+        };
+        // A name from the top of the crate would hide its folder, and so is in no list.
+        let to_top = "super::".repeat(path[HOST.len()..].split('/').count());
+        for rest in code.split("crate::").skip(1).chain(code.split(&to_top).skip(1)) {
+            let name: String = rest.chars().take_while(|c| is_word(*c)).collect();
+            if !HOST_ORDER[..=place].contains(&name.as_str()) {
+                broken.push(format!("{path} names `crate::{name}`, which is no folder before `{part}`"));
+            }
+        }
+    }
+    report(&broken);
+}
+
+#[test]
+fn the_adapters_get_no_duty_from_private_names() {
+    let words = |text: &str| text.split(|c| !is_word(c)).map(str::to_owned).collect::<BTreeSet<String>>();
+    let facade: String =
+        sources(&["diskeyval-core/src/host.rs"]).into_iter().map(|(_, code)| code.as_str()).collect();
+    // A hidden export is no stable path.
+    let exported = words(&facade.split(';').filter(|item| !item.contains("doc(hidden)")).collect::<String>());
+    for (folder, allowed) in PRIVATE_NAMES {
+        let mut private = BTreeSet::new();
+        for (path, code) in sources(&[folder]).into_iter().filter(|(path, _)| !path.contains("/bin/")) {
+            for rest in code.split("diskeyval_host::").skip(1) {
+                let names: String = rest.chars().take_while(|c| is_word(*c) || ":{".contains(*c)).collect();
+                let names =
+                    if names.contains('{') { rest.split(';').next().unwrap_or_default() } else { &names };
+                private.extend(words(names).into_iter().filter(|name| !exported.contains(name)));
+            }
+            assert_eq!(found(code, PARTS_OF_THE_DRIVER), [], "{path}: use `host::adapter`");
+        }
+        assert_eq!(private, allowed.iter().map(|name| (*name).to_owned()).collect(), "{folder}");
+    }
 }
 
 #[test]

@@ -4,11 +4,10 @@
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead, ErrorKind, IoSlice, Read, Write};
-use std::net::{Shutdown, SocketAddr};
+use std::net::Shutdown;
 
 use bytes::{Buf, Bytes, BytesMut};
-use diskeyval_core::{Instant, Origin};
-use diskeyval_host::send;
+use diskeyval_core::host::send;
 use mio::event::Event;
 use mio::net::TcpStream;
 use rustls::Connection;
@@ -26,11 +25,7 @@ const MAX_PIECES: usize = 64;
 pub(crate) struct Socket {
     stream: TcpStream,
     session: Connection,
-    pub(super) origin: Origin,
-    pub(super) remote: SocketAddr,
     pub(super) stage: Stage,
-    /// The deadline of the current stage.
-    pub(super) deadline: Option<Instant>,
     readable: bool,
     writable: bool,
     /// The peer sends nothing more. The remaining bytes must be read now.
@@ -51,6 +46,8 @@ pub(crate) struct Socket {
 /// The stage of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
+    /// The peer has not sent its whole TLS hello yet.
+    Accepted,
     Handshake,
     Open,
     /// The last bytes are being sent. Received bytes are read and dropped: closing a socket with unread
@@ -76,6 +73,17 @@ pub(super) enum Lost {
     Tls(rustls::Error),
 }
 
+impl From<Lost> for io::Result<()> {
+    fn from(lost: Lost) -> io::Result<()> {
+        match lost {
+            Lost::Finished => Ok(()),
+            Lost::CutOff => Err(ErrorKind::UnexpectedEof.into()),
+            Lost::Io(error) => Err(error),
+            Lost::Tls(error) => Err(io::Error::other(error)),
+        }
+    }
+}
+
 /// Buffers that all reads share, so that an idle connection holds no memory.
 pub(super) struct Incoming {
     /// Ciphertext from the socket. rustls itself would read only 4 KiB at once.
@@ -97,38 +105,30 @@ impl Incoming {
 }
 
 impl Socket {
-    pub(super) fn new(stream: TcpStream, session: Connection, origin: Origin, remote: SocketAddr) -> Socket {
+    pub(super) fn new(stream: TcpStream, session: Connection, stage: Stage) -> Socket {
         Socket {
             stream,
             session,
-            origin,
-            remote,
-            stage: Stage::Handshake,
-            deadline: None,
+            stage,
             // An unnecessary read costs one system call. Without it, the socket could wait for an event
             // that has passed.
             readable: true,
             writable: true,
             hung_up: false,
             ended: false,
-            queued: false,
+            queued: true,
             outgoing: VecDeque::new(),
             sealed: 0,
             drained: 0,
         }
     }
 
-    pub(super) fn stream(&mut self) -> &mut TcpStream {
-        &mut self.stream
+    pub(super) fn into_stream(self) -> TcpStream {
+        self.stream
     }
 
     pub(super) fn session(&self) -> &Connection {
         &self.session
-    }
-
-    /// Returns `true` if a handshake is under way, and the peer has sent its whole hello.
-    pub(super) fn has_sent_hello(&self) -> bool {
-        self.stage == Stage::Handshake && self.session.negotiated_cipher_suite().is_some()
     }
 
     /// Stores the readiness of an event.

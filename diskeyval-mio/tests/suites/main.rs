@@ -7,13 +7,14 @@ mod suites;
 
 use std::process::ExitCode;
 
-use diskeyval_sim::conformance::{self, certificates};
+use diskeyval_sim::conformance::{self, certificates, duties};
 
 fn main() -> ExitCode {
     let all: &[suites::Suite] = &[
         ("conformance", || conformance::main(&adapter::Mio)),
         ("api", || conformance::api::main(&api::calls::Tested)),
         ("certificates", || certificates::main(&adapter::Mio, certificates::Log::Tracing)),
+        ("duties", || duties::main(&adapter::Mio)),
         // A signal concerns the whole process.
         #[cfg(unix)]
         ("broken-pipe", || {

@@ -43,7 +43,7 @@
 //! that can cut, stall and split their connection.
 //!
 //! The suite simulates nothing: it uses real time, threads, sockets and files. `-- --list`
-//! prints the cases; every adapter has to pass all of them.
+//! prints the cases; every adapter has to pass all of them, and those of [`certificates`] and [`duties`].
 
 pub mod api;
 mod cases;
@@ -51,6 +51,7 @@ pub mod certificates;
 mod cluster;
 mod damage;
 pub mod disk;
+pub mod duties;
 mod leftovers;
 mod load;
 mod remote;
@@ -140,7 +141,13 @@ pub fn main(adapter: &impl Adapter) -> ExitCode {
                     run: Box::new(move || (case.run)(certificates)),
                 }
             };
-            runner::run(&cases::CASES.iter().map(ready).collect::<Vec<_>>(), usize::MAX).into()
+            let verdict = runner::run(&cases::CASES.iter().map(ready).collect::<Vec<_>>(), usize::MAX);
+            if matches!(verdict, runner::Verdict::AllPass) {
+                runner::say(
+                    "These cases try no discovery, signal, lock or renewal: `conformance::duties` does.",
+                );
+            }
+            verdict.into()
         }
     }
 }

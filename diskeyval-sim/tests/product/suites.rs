@@ -32,7 +32,8 @@ pub(crate) fn main(suites: &[Suite]) -> ExitCode {
     let lines =
         printed.iter().flat_map(|text| text.lines()).filter_map(|line| line.strip_prefix("not called:"));
     let not_called: Vec<BTreeSet<&str>> = lines.map(|line| line.split_whitespace().collect()).collect();
-    if env::args().len() == 1 || not_called.len() == API_SHARDS {
+    let has_api = suites.iter().any(|(name, _)| *name == "api");
+    if has_api && env::args().len() == 1 || not_called.len() == API_SHARDS {
         let by_none = not_called.iter().cloned().reduce(|all, next| &all & &next);
         assert_eq!(by_none, Some(BTreeSet::new()), "methods that no case of the suite `api` has called");
     }

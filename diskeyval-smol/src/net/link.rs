@@ -2,24 +2,23 @@
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
-use std::io::{self, ErrorKind, IoSlice, Read};
+use std::io::{self, IoSlice, Read};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use async_rustls::TlsStream;
 use bytes::{Buf, Bytes};
-use diskeyval_core::tls;
-use diskeyval_core::{CloseReason, ConnId, Input};
-use futures_lite::{AsyncRead, AsyncWrite, FutureExt};
-use smol::{Async, Timer};
+use diskeyval_core::ConnId;
+use diskeyval_core::host::adapter::Report;
+use futures_lite::{AsyncRead, AsyncWrite};
+use smol::Async;
 
-use super::CLOSING;
 use super::inbound::Inbound;
-use super::shared::{ConnectionQueue, Mail, News};
+use super::shared::{ConnectionQueue, Mail};
 use super::socket::Socket;
 
-/// The largest number of bytes that are read before other tasks get their turn.
+/// The largest number of received bytes that wait for the driver, so that a busy connection neither delays the others nor fills the memory.
 const READ_BUDGET: usize = 256 << 10;
 
 /// The size of one read: the largest plaintext of a TLS record.
@@ -32,7 +31,7 @@ const MAX_PIECES: usize = 64;
 const MUCH_DRAINED: usize = 32 << 10;
 
 pub(super) struct Link {
-    id: u64,
+    conn: ConnId,
     stream: TlsStream<Socket>,
     /// The same socket, to ask for its readiness.
     socket: Arc<Async<std::net::TcpStream>>,
@@ -45,6 +44,9 @@ pub(super) struct Link {
     sealed: usize,
     /// Bytes that were written since a report last started a turn.
     drained: usize,
+    /// The received bytes that wait for the driver, and the number of the collection that takes them.
+    uncollected: usize,
+    collection: u64,
     /// The buffer for plaintext.
     scratch: Box<[u8]>,
     /// Whether the socket may be readable. An unnecessary read costs a system call, and mostly the driver
@@ -54,31 +56,16 @@ pub(super) struct Link {
     shut: bool,
 }
 
-/// How a connection has ended.
-#[derive(Debug)]
-enum End {
-    /// The engine has closed it.
-    Ordered,
-    /// The peer has closed it properly.
-    Finished,
-    /// The peer has closed it without notice.
-    CutOff,
-    /// A socket error.
-    Io(io::Error),
-    /// A TLS error.
-    Tls(String),
-}
-
 impl Link {
     pub(super) fn new(
-        id: u64,
+        conn: ConnId,
         stream: TlsStream<Socket>,
         queue: Arc<ConnectionQueue>,
         mail: Arc<Mail>,
     ) -> Link {
         let socket = stream.get_ref().0.source().clone();
         Link {
-            id,
+            conn,
             stream,
             socket,
             queue,
@@ -86,6 +73,8 @@ impl Link {
             outgoing: VecDeque::new(),
             sealed: 0,
             drained: 0,
+            uncollected: 0,
+            collection: 0,
             scratch: vec![0; RECORD].into(),
             inbound: Inbound::default(),
             shut: false,
@@ -95,35 +84,27 @@ impl Link {
     /// The main loop of the task. It ends when both ends have closed.
     pub(super) async fn run(mut self) {
         let end = poll_fn(|context| self.poll_open(context)).await;
-        if let Some(text) = end.text() {
-            self.outgoing.clear();
-            let why = CloseReason::Broken(text);
-            self.mail.post(News::Of(self.id, Input::Closed { conn: ConnId(self.id), why }));
-        }
         // After a TLS error the session cannot be closed properly: nothing may follow an alert.
-        let in_order = !matches!(end, End::Tls(_));
-        let late = async {
-            Timer::after(CLOSING).await;
-        };
-        poll_fn(|context| self.poll_farewell(context, in_order)).or(late).await;
+        let in_order = !matches!(&end, Some(Err(error)) if is_of_tls(error));
+        if let Some(end) = end {
+            self.outgoing.clear();
+            self.mail.post(Report::ended(self.conn, end));
+        }
+        poll_fn(|context| self.poll_farewell(context, in_order)).await;
     }
 
-    /// Moves bytes in both directions until the connection has to be closed.
-    fn poll_open(&mut self, context: &mut Context<'_>) -> Poll<End> {
+    /// Moves bytes in both directions until the connection ends. Returns `None` if the driver has closed it.
+    fn poll_open(&mut self, context: &mut Context<'_>) -> Poll<Option<io::Result<()>>> {
         let close = self.queue.look(&mut self.outgoing, context);
         if let Err(error) = self.write(context) {
             // The peer may have sent a reason before it closed the connection.
             self.inbound.stir();
-            let end = match self.read(context) {
-                Poll::Ready(end @ (End::Tls(_) | End::Finished)) => end,
-                _ => End::of(error),
-            };
-            return Poll::Ready(end);
+            return Poll::Ready(Some(match self.read(context) {
+                Poll::Ready(end) if end.as_ref().err().is_none_or(is_of_tls) => end,
+                _ => Err(error),
+            }));
         }
-        if close {
-            return Poll::Ready(End::Ordered);
-        }
-        self.read(context)
+        if close { Poll::Ready(None) } else { self.read(context).map(Some) }
     }
 
     /// Sends the remaining bytes and closes this end. Then it reads and drops bytes until the peer has
@@ -210,112 +191,74 @@ impl Link {
     /// Reports that everything encrypted was written.
     fn report(&mut self) {
         let bytes = std::mem::take(&mut self.sealed);
-        let news = News::Of(self.id, Input::Drained { conn: ConnId(self.id), bytes });
         self.drained += bytes;
         if self.drained < MUCH_DRAINED {
-            return self.mail.post_for_later(news);
+            self.mail.post_for_later(Report::drained(self.conn, bytes));
+        } else {
+            self.drained = 0;
+            self.mail.post(Report::drained(self.conn, bytes));
         }
-        self.drained = 0;
-        self.mail.post(news);
     }
 
     /// Reads as long as the driver keeps up. Data that was read before an error is valid.
-    fn read(&mut self, context: &mut Context<'_>) -> Poll<End> {
+    fn read(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         if !self.inbound.is_stirred(context) {
-            return Poll::Pending;
-        }
-        if !self.queue.received(0) {
-            // The driver wakes this task after it has taken some of the bytes.
-            self.inbound.stir();
             return Poll::Pending;
         }
         let waker = self.inbound.waker();
         let mut when_readable = Context::from_waker(&waker);
         // Clears the present readiness before the read.
         let _ = self.socket.poll_readable(&mut when_readable);
-        let mut budget = READ_BUDGET;
         loop {
-            let read = match Pin::new(&mut self.stream).poll_read(&mut when_readable, &mut self.scratch) {
-                Poll::Ready(Ok(0)) => return Poll::Ready(End::Finished),
-                Poll::Ready(Ok(n)) => n,
-                Poll::Ready(Err(error)) => {
+            if self.uncollected >= READ_BUDGET && self.mail.waits_for(self.collection, &waker) {
+                return Poll::Pending;
+            }
+            match ready!(Pin::new(&mut self.stream).poll_read(&mut when_readable, &mut self.scratch)) {
+                Ok(0) => return Poll::Ready(Ok(())),
+                Ok(n) => self.deliver(n),
+                Err(error) => {
                     self.take_plaintext();
-                    return Poll::Ready(End::of(error));
+                    return Poll::Ready(Err(error));
                 }
-                Poll::Pending => return Poll::Pending,
-            };
-            self.deliver(read);
-            let (more, is_closed) = self.take_plaintext();
-            if is_closed {
-                return Poll::Ready(End::Finished);
             }
-            if !self.queue.received(0) {
-                // The driver wakes this task after it has taken some of the bytes.
-                self.inbound.stir();
-                return Poll::Pending;
-            }
-            budget = budget.saturating_sub(read + more);
-            if budget == 0 {
-                waker.wake_by_ref();
-                return Poll::Pending;
+            if self.take_plaintext() {
+                return Poll::Ready(Ok(()));
             }
             // Checking the readiness is cheaper than a read that returns nothing.
-            if self.socket.poll_readable(&mut when_readable).is_pending() {
-                return Poll::Pending;
-            }
+            ready!(self.socket.poll_readable(&mut when_readable))?;
         }
     }
 
     /// Delivers the plaintext that is already decrypted. It is valid even if the session has failed since.
-    /// Returns the number of bytes, and whether the peer has closed the session.
-    fn take_plaintext(&mut self) -> (usize, bool) {
-        let mut taken = 0;
+    /// Returns `true` if the peer has closed the session.
+    fn take_plaintext(&mut self) -> bool {
         loop {
             let read = match &mut self.stream {
                 TlsStream::Client(stream) => stream.get_mut().1.reader().read(&mut self.scratch),
                 TlsStream::Server(stream) => stream.get_mut().1.reader().read(&mut self.scratch),
             };
             match read {
-                Ok(0) => return (taken, true),
-                Ok(n) => taken += self.deliver(n),
+                Ok(0) => return true,
+                Ok(n) => self.deliver(n),
                 // There is no more plaintext.
-                Err(_) => return (taken, false),
+                Err(_) => return false,
             }
         }
     }
 
     /// Delivers a copy of exactly the size of the data, so that keeping a part of it holds no larger
     /// buffer.
-    fn deliver(&self, n: usize) -> usize {
-        let bytes = Bytes::copy_from_slice(&self.scratch[..n]);
-        self.queue.received(n);
-        self.mail.post(News::Of(self.id, Input::Received { conn: ConnId(self.id), bytes }));
-        n
+    fn deliver(&mut self, n: usize) {
+        let collection =
+            self.mail.post(Report::received(self.conn, Bytes::copy_from_slice(&self.scratch[..n])));
+        if std::mem::replace(&mut self.collection, collection) != collection {
+            self.uncollected = 0;
+        }
+        self.uncollected += n;
     }
 }
 
-impl End {
-    fn of(error: io::Error) -> End {
-        match tls_error(&error) {
-            Some(error) => End::Tls(tls::explain(error)),
-            None if error.kind() == ErrorKind::UnexpectedEof => End::CutOff,
-            None => End::Io(error),
-        }
-    }
-
-    /// Returns the reason for the engine; `None` if the engine has closed the connection itself.
-    fn text(&self) -> Option<String> {
-        match self {
-            End::Ordered => None,
-            End::Finished => Some("the other end closed it".into()),
-            End::CutOff => Some("the other end is gone without a word".into()),
-            End::Io(error) => Some(error.to_string()),
-            End::Tls(why) => Some(why.clone()),
-        }
-    }
-}
-
-/// Returns the TLS error that a stream has wrapped in an I/O error, if there is one.
-pub(super) fn tls_error(error: &io::Error) -> Option<&rustls::Error> {
-    error.get_ref().and_then(|inner| inner.downcast_ref())
+/// Returns `true` if a stream has wrapped a TLS error in this error.
+fn is_of_tls(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|inner| inner.is::<rustls::Error>())
 }

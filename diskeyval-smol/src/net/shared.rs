@@ -2,57 +2,63 @@
 
 use std::collections::VecDeque;
 use std::mem;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Waker};
 
 use bytes::Bytes;
-use diskeyval_core::Input;
-use rustls::pki_types::CertificateDer;
+use diskeyval_core::host::adapter::Report;
 
 use crate::lock;
 use crate::waker::DriverWaker;
 
-/// The largest number of received bytes of one connection that wait for the driver. Its socket is not read
-/// before the driver has taken them, so that a busy connection neither delays the others nor fills the
-/// memory.
-pub(super) const MAX_UNTAKEN: usize = 256 << 10;
-
-/// A message from a task to the driver.
-pub(super) enum News {
-    /// The peer's certificates of a connection that the engine does not know yet.
-    Shown(u64, Vec<CertificateDer<'static>>),
-    /// An input from the connection with this number.
-    Of(u64, Input),
-    /// A failed dial.
-    Failed(Input),
-    /// The task with this number has ended.
-    Ended(u64),
-}
-
 /// The queue from all tasks to the driver.
 pub(super) struct Mail {
-    news: Mutex<Vec<News>>,
+    posted: Mutex<Posted>,
     waker: Arc<DriverWaker>,
+}
+
+#[derive(Default)]
+struct Posted {
+    reports: Vec<Report>,
+    /// How often the driver has collected the reports.
+    collections: u64,
+    /// The tasks that read no more before the next collection.
+    paused: Vec<Waker>,
 }
 
 impl Mail {
     pub(super) fn new(waker: Arc<DriverWaker>) -> Mail {
-        Mail { news: Mutex::default(), waker }
+        Mail { posted: Mutex::default(), waker }
     }
 
-    pub(super) fn post(&self, news: News) {
-        self.post_for_later(news);
-        self.waker.wake();
+    /// Adds a report, and returns the number of the collection that takes it.
+    pub(super) fn post(&self, report: Report) -> u64 {
+        let collection = self.post_for_later(report);
+        self.waker.notify();
+        collection
     }
 
-    /// Adds a message that can wait for the next turn.
-    pub(super) fn post_for_later(&self, news: News) {
-        lock(&self.news).push(news);
+    /// The same, for a report that can wait for the next turn.
+    pub(super) fn post_for_later(&self, report: Report) -> u64 {
+        let mut posted = lock(&self.posted);
+        posted.reports.push(report);
+        posted.collections
     }
 
-    pub(super) fn take(&self) -> Vec<News> {
-        mem::take(&mut lock(&self.news))
+    /// Returns `true` if this collection is still to come. It then wakes the task.
+    pub(super) fn waits_for(&self, collection: u64, task: &Waker) -> bool {
+        let mut posted = lock(&self.posted);
+        if posted.collections == collection {
+            posted.paused.push(task.clone());
+        }
+        posted.collections == collection
+    }
+
+    pub(super) fn collect(&self, reports: &mut Vec<Report>) {
+        let mut posted = lock(&self.posted);
+        reports.append(&mut posted.reports);
+        posted.collections += 1;
+        posted.paused.drain(..).for_each(Waker::wake);
     }
 }
 
@@ -61,8 +67,6 @@ impl Mail {
 #[derive(Default)]
 pub(super) struct ConnectionQueue {
     orders: Mutex<Orders>,
-    /// The peer of an inbound connection has sent a whole TLS hello.
-    pub(super) has_sent_hello: AtomicBool,
 }
 
 #[derive(Default)]
@@ -71,8 +75,6 @@ struct Orders {
     close: bool,
     /// There is something new for which the task was not woken yet.
     fresh: bool,
-    /// Received bytes that the driver has not taken yet.
-    untaken: usize,
     task: Option<Waker>,
 }
 
@@ -80,8 +82,10 @@ impl ConnectionQueue {
     /// Adds bytes to the send queue. The next [`flush`](ConnectionQueue::flush) wakes the task.
     pub(super) fn send(&self, bytes: Bytes) {
         let mut orders = lock(&self.orders);
-        orders.outgoing.push_back(bytes);
-        orders.fresh = true;
+        if !orders.close && !bytes.is_empty() {
+            orders.outgoing.push_back(bytes);
+            orders.fresh = true;
+        }
     }
 
     /// Closes the connection after the queued bytes.
@@ -94,18 +98,10 @@ impl ConnectionQueue {
     /// Wakes the task if there is something for it.
     pub(super) fn flush(&self) {
         let mut orders = lock(&self.orders);
-        if mem::take(&mut orders.fresh) {
-            wake(orders.task.take());
-        }
-    }
-
-    /// Notes that the driver has taken received bytes.
-    pub(super) fn taken(&self, bytes: usize) {
-        let mut orders = lock(&self.orders);
-        let was_too_much = orders.untaken >= MAX_UNTAKEN;
-        orders.untaken = orders.untaken.saturating_sub(bytes);
-        if was_too_much && orders.untaken < MAX_UNTAKEN {
-            wake(orders.task.take());
+        if mem::take(&mut orders.fresh)
+            && let Some(task) = orders.task.take()
+        {
+            task.wake();
         }
     }
 
@@ -119,18 +115,5 @@ impl ConnectionQueue {
             none => *none = Some(context.waker().clone()),
         }
         orders.close
-    }
-
-    /// Notes received bytes. Returns `true` if the task can continue to read.
-    pub(super) fn received(&self, bytes: usize) -> bool {
-        let mut orders = lock(&self.orders);
-        orders.untaken += bytes;
-        orders.untaken < MAX_UNTAKEN
-    }
-}
-
-fn wake(task: Option<Waker>) {
-    if let Some(task) = task {
-        task.wake();
     }
 }

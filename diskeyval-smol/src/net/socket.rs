@@ -3,32 +3,35 @@
 use std::io::{self, ErrorKind, IoSlice};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, ready};
 
-use diskeyval_host::send;
+use diskeyval_core::ConnId;
+use diskeyval_core::host::adapter::Report;
+use diskeyval_core::host::send;
 use futures_lite::{AsyncRead, AsyncWrite};
 use smol::Async;
 use smol::net::TcpStream;
 
-use super::shared::ConnectionQueue;
+use super::shared::Mail;
 
 pub(super) struct Socket {
     stream: TcpStream,
     /// The same socket, as the reactor knows it.
     source: Arc<Async<std::net::TcpStream>>,
     /// Set until an inbound connection is first answered, which takes a whole TLS hello.
-    unanswered: Option<Arc<ConnectionQueue>>,
+    unanswered: Option<(ConnId, Arc<Mail>)>,
 }
 
 impl Socket {
     pub(super) fn new(stream: TcpStream) -> Socket {
+        // Without this, small frames would wait for the acknowledgement of earlier ones.
+        let _ = stream.set_nodelay(true);
         Socket { source: stream.clone().into(), stream, unanswered: None }
     }
 
-    /// Creates the socket of an inbound connection, which notes the hello in its queue.
-    pub(super) fn accepted(stream: TcpStream, queue: Arc<ConnectionQueue>) -> Socket {
-        Socket { unanswered: Some(queue), ..Socket::new(stream) }
+    /// Creates the socket of an inbound connection, which reports the hello.
+    pub(super) fn accepted(stream: TcpStream, conn: ConnId, mail: Arc<Mail>) -> Socket {
+        Socket { unanswered: Some((conn, mail)), ..Socket::new(stream) }
     }
 
     pub(super) fn source(&self) -> &Arc<Async<std::net::TcpStream>> {
@@ -61,8 +64,8 @@ impl AsyncWrite for Socket {
         context: &mut Context<'_>,
         pieces: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        if let Some(queue) = self.unanswered.take() {
-            queue.has_sent_hello.store(true, Ordering::Relaxed);
+        if let Some((conn, mail)) = self.unanswered.take() {
+            mail.post_for_later(Report::handshaking(conn));
         }
         loop {
             match send(&mut self.source.get_ref(), pieces) {

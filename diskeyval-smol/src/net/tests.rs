@@ -1,83 +1,36 @@
-//! Sockets and TLS sessions without an engine.
+//! The sockets and the table of connections, without an engine.
+
+#[path = "../../../diskeyval-sim/tests/product/sockets.rs"]
+mod with_table;
 
 use std::io::Write;
+use std::time::Duration;
 
-use diskeyval_sim::conformance::sockets::Connections;
-use futures_lite::future::{block_on, or};
+use futures_lite::future::block_on;
 
 use super::*;
 
-struct Smol {
-    net: Net,
-    executor: Executor<'static>,
-    waker: Arc<DriverWaker>,
-    inputs: Vec<Input>,
-}
-
-impl Connections for Smol {
-    fn new(
-        listener: std::net::TcpListener,
-        node: NodeId,
-        policy: &Policy,
-        handshake: Duration,
-        limits: &Limits,
-    ) -> Smol {
-        let (executor, waker) = (Executor::new(), Arc::new(DriverWaker::default()));
-        let listener = listener.try_into().expect("it can be watched");
-        let net = Net::new(Some(listener), node, policy, handshake, limits, waker.clone(), &executor);
-        Smol { net, executor, waker, inputs: Vec::new() }
+impl with_table::Sockets for Net {
+    fn listen(listener: TcpListener) -> Net {
+        Net::new(Some(listener), Arc::default()).expect("it can be watched")
     }
 
-    fn turn(&mut self) -> Vec<Input> {
-        let pause = async {
-            Timer::after(Duration::from_millis(1)).await;
-        };
-        block_on(self.executor.run(or(self.waker.woken(), pause)));
-        self.net.collect(&mut self.inputs, &self.executor);
-        self.net.flush();
-        std::mem::take(&mut self.inputs)
-    }
-
-    fn dial(&mut self, dial: DialId, peer: NodeId, address: Address, within: Duration) {
-        self.net.dial(dial, &peer, address, within, &self.executor);
-    }
-
-    fn send(&mut self, to: ConnId, bytes: Bytes) {
-        self.net.send(to, bytes);
-    }
-
-    fn close(&mut self, which: ConnId, why: &CloseReason) {
-        self.net.close(which, why);
-    }
-
-    fn renew(&mut self, policy: &Policy) {
-        self.net.renew(policy, &mut self.inputs);
-    }
-
-    fn shut_down(&mut self) {
-        block_on(self.executor.run(self.net.shut_down(&self.waker)));
-    }
-
-    fn metrics(&self) -> Metrics {
-        let mut metrics = Metrics::default();
-        self.net.add_to(&mut metrics);
-        metrics
+    fn wait(&mut self, span: Duration) {
+        block_on(self.executor.run(smol::Timer::after(span)));
     }
 
     fn count(&self) -> usize {
-        self.net.connections.len()
-    }
-
-    fn strangers(&self) -> usize {
-        self.net.strangers.count()
+        self.connections.len()
     }
 }
 
-diskeyval_sim::socket_tests!(Smol);
+type Tested = with_table::WithTable<Net>;
+
+diskeyval_sim::socket_tests!(Tested);
 
 #[test]
 fn handshakes_that_have_begun_come_first() {
-    diskeyval_sim::conformance::sockets::handshakes::handshakes_that_have_begun_come_first::<Smol>();
+    diskeyval_sim::conformance::sockets::handshakes::handshakes_that_have_begun_come_first::<Tested>();
 }
 
 /// A refused peer that keeps sending must not occupy the thread that all connections share.

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use diskeyval_core::{Error, Fault, NodeId, Peer, StorageFault};
+use diskeyval_host::NodeState;
 use diskeyval_host::command::Operate;
-use diskeyval_host::{Monitor, NodeState, RedisPort};
 
 use crate::store::Node;
 
@@ -19,19 +19,19 @@ impl Node {
     /// Returns the address of the monitor, if one is configured ([`Config::monitor`](crate::Config::monitor)). If port 0 was
     /// configured, it has the real port.
     pub fn monitor_addr(&self) -> Option<SocketAddr> {
-        self.inner.monitor.as_ref().map(Monitor::local_addr)
+        self.inner.ports.monitor_addr()
     }
 
     /// Returns the address for Redis clients, if one is configured ([`Config::redis`](crate::Config::redis)). If port 0 was
     /// configured, this has the real port.
     pub fn redis_addr(&self) -> Option<SocketAddr> {
-        self.inner.redis.as_ref().map(RedisPort::local_addr)
+        self.inner.ports.redis_addr()
     }
 
     /// Returns the address of the sentinel port, if one is configured ([`Redis::sentinel`](crate::Redis::sentinel)). If port 0 was
     /// configured, this has the real port.
     pub fn redis_sentinel_addr(&self) -> Option<SocketAddr> {
-        self.inner.redis.as_ref()?.sentinel_addr()
+        self.inner.ports.redis_sentinel_addr()
     }
 
     /// Returns the peers from the configuration of this node. For the present members, use [`members`](Node::members).

@@ -3,7 +3,7 @@
 use std::pin::pin;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
-use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName};
+use diskeyval_core::FileName;
 use diskeyval_host::dev_cluster;
 use futures_lite::future::{block_on, poll_once};
 

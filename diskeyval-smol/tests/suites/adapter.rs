@@ -35,3 +35,9 @@ impl conformance::Node for Started {
         block_on(self.0.end());
     }
 }
+
+impl AsRef<Handle> for Started {
+    fn as_ref(&self) -> &Handle {
+        self.0.as_ref()
+    }
+}

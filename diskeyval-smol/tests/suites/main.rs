@@ -10,13 +10,14 @@ mod suites;
 
 use std::process::ExitCode;
 
-use diskeyval_sim::conformance::{self, certificates};
+use diskeyval_sim::conformance::{self, certificates, duties};
 
 fn main() -> ExitCode {
     let all: &[suites::Suite] = &[
         ("conformance", || conformance::main(&adapter::Smol)),
         ("api", || conformance::api::main(&api::calls::Tested)),
         ("certificates", || certificates::main(&adapter::Smol, certificates::Log::Tracing)),
+        ("duties", || duties::main(&adapter::Smol)),
         // A signal concerns the whole process.
         #[cfg(unix)]
         ("broken-pipe", || {

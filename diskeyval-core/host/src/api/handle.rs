@@ -9,7 +9,6 @@
 
 mod block_on;
 mod certificates;
-mod for_ports;
 mod held_leases;
 mod holders;
 mod key_watches;
@@ -46,20 +45,25 @@ use held_leases::HeldLeases;
 pub use holders::{Holder, HolderWatcher};
 use key_watches::KeyWatches;
 pub use leases::{Fence, Lease, Lock};
-pub use locks::Campaign;
+pub(crate) use locks::CALLER_POLL_INTERVAL;
+pub use locks::{Awaited, Campaign};
 pub use mirror::{Mirror, MirrorView};
 #[cfg(feature = "inspect")]
 pub(crate) use pending::simulated::{DropWatch, reset_yields};
 pub use pending::{Pending, Promise, ReadAnswer};
 pub use published::Published;
-pub use shutdown::{release_and_stop, shut_down};
+pub use shutdown::shut_down;
 pub use subscription::{Subscribers, Subscription};
 pub use transaction::Transaction;
 use transaction::TransactionQueues;
 pub use watcher::Watcher;
 
+use crate::clock::TimeSource;
+use crate::driver::inbox::{Inbox, InboxMessage};
+use crate::driver::node_state::{NodeState, StopReason};
+use crate::driver::recorders::FlightHandle;
+use crate::net::renewal::Renewal;
 use crate::sync::lock;
-use crate::{FlightHandle, Inbox, InboxMessage, NodeState, Renewal, StopReason, TimeSource};
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{Answer, Config, Expiry, Instant, Limits, NodeId, Peer, Read, Request, explain};
 
@@ -112,17 +116,15 @@ pub struct Link {
     pub published: Published,
     /// The subscribers of events.
     pub subscribers: Subscribers,
-    /// How long a node with discovery may wait for a successor when it ends.
-    pub(crate) handover: OnceLock<Duration>,
     /// Lists the Redis clients. It may wait for the thread of their port.
     pub(crate) redis_callers: OnceLock<Box<dyn Fn() -> Vec<Caller> + Send + Sync>>,
-    about: NodeInfo,
+    pub(crate) about: NodeInfo,
     clock: TimeSource,
     pub(crate) runtime: Box<dyn Runtime>,
     /// The certificates in use, and their files.
     renewal: Option<Mutex<Renewal>>,
     /// The locks that commands have taken.
-    locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
+    pub(crate) locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
     pub(crate) held_leases: HeldLeases,
     key_watches: KeyWatches,
     latest_revision: Arc<Mutex<mirror::LatestRevision>>,
@@ -132,7 +134,7 @@ pub struct Link {
     flight: Option<FlightHandle>,
     /// What stands for the operating system in a simulation.
     #[cfg(feature = "inspect")]
-    simulated: Option<Mutex<crate::simulation::System>>,
+    simulated: Option<Mutex<crate::api::system::System>>,
 }
 
 /// The facts about a node or client that do not change while it runs.
@@ -182,7 +184,6 @@ impl Link {
             inbox: Inbox::new(limits, wake),
             published,
             subscribers: Subscribers::new(limits),
-            handover: OnceLock::new(),
             redis_callers: OnceLock::new(),
             about,
             clock: runtime.clock(),
@@ -251,7 +252,7 @@ impl Link {
         Link { simulated: Some(Mutex::default()), ..self }
     }
 
-    pub(crate) fn simulated(&self) -> Option<std::sync::MutexGuard<'_, crate::simulation::System>> {
+    pub(crate) fn simulated(&self) -> Option<std::sync::MutexGuard<'_, crate::api::system::System>> {
         self.simulated.as_ref().map(lock)
     }
 }
@@ -298,7 +299,7 @@ impl Handle {
     }
 
     /// Returns a handle whose requests do not count as those of the program.
-    fn unmeasured(&self) -> Handle {
+    pub(crate) fn unmeasured(&self) -> Handle {
         Handle { is_measured: false, ..self.clone() }
     }
 

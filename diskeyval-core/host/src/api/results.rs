@@ -162,7 +162,7 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
 /// # Errors
 /// [`Refusal::Codec`] if the value is not a `T`. The error names the key and the type, and never contains the value.
 pub fn decode_found<T: DeserializeOwned>(key: &[u8], found: &Versioned) -> Result<Versioned<T>, Error> {
-    crate::Encoding::Postcard.decode(key, found)
+    crate::api::typed::Encoding::Postcard.decode(key, found)
 }
 
 fn codec(error: postcard::Error) -> Error {

@@ -16,8 +16,10 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::{flag, low_level};
 use tracing::{info, warn};
 
+use crate::api::handle::{Blocking, Handle, Link, shut_down, wait, within};
+use crate::error::StartError;
+use crate::log;
 use crate::sync::lock;
-use crate::{Blocking, Handle, Link, StartError, log, shut_down, wait, within};
 pub(crate) use receiver::{EndedBy, Receiver};
 
 const SIGNALS: [c_int; 2] = [SIGINT, SIGTERM];
@@ -33,7 +35,9 @@ struct Process {
     links: Vec<Weak<Link>>,
 }
 
-/// Keeps a thread from going on after a signal before its node has ended. The adapters document it.
+/// The result of [`Handle::end_on_signals`]. Before a signal, dropping it does nothing. After a signal, dropping it blocks until the node
+/// has ended, so a `main` that returns does not cut the handover short.
+#[must_use = "keep it until `main` returns"]
 #[derive(Debug)]
 pub struct SignalGuard {
     link: Weak<Link>,
@@ -41,12 +45,23 @@ pub struct SignalGuard {
     is_simulated: bool,
 }
 
-impl SignalGuard {
-    /// Ends a node at the first signal. Installs the handlers unless that was done before.
+impl Handle {
+    /// Ends this node or client, and then the process, at SIGTERM or SIGINT. Its locks count as lost, it hands its role over, and the
+    /// process then dies of the signal. `end_on_signals` of the two adapters has the details.
     ///
     /// # Errors
-    /// The operating system cannot create a thread or a file descriptor.
-    pub fn new(link: &Arc<Link>) -> Result<SignalGuard, StartError> {
+    /// [`StartError::Io`]: the operating system cannot create a thread or a file descriptor.
+    pub fn end_on_signals(&self) -> Result<SignalGuard, StartError> {
+        let link = Arc::downgrade(self.link());
+        // A simulated node gets signals only from the simulator.
+        #[cfg(feature = "inspect")]
+        if let Some(mut system) = self.link().simulated() {
+            return Ok(SignalGuard {
+                link,
+                receiver: system.signals.get_or_insert_default().clone(),
+                is_simulated: true,
+            });
+        }
         let mut process = lock(&PROCESS);
         let receiver = match process.receiver.clone() {
             Some(receiver) => receiver,
@@ -54,20 +69,14 @@ impl SignalGuard {
         };
         process.receiver = Some(receiver.clone());
         process.links.retain(|link| link.strong_count() > 0);
-        process.links.push(Arc::downgrade(link));
-        Ok(SignalGuard { link: Arc::downgrade(link), receiver, is_simulated: false })
+        process.links.push(link.clone());
+        Ok(SignalGuard { link, receiver, is_simulated: false })
     }
+}
 
-    /// Returns the guard of a node that something else drives. It gets signals only from the simulator.
-    pub fn simulated(link: &Arc<Link>) -> SignalGuard {
-        let receiver = Arc::default();
-        #[cfg(feature = "inspect")]
-        let receiver =
-            link.simulated().map_or(receiver, |mut system| system.signals.get_or_insert_default().clone());
-        SignalGuard { link: Arc::downgrade(link), receiver, is_simulated: true }
-    }
-
-    /// Completes at the first signal. If the future exists at that time or soon after, the program has to end its nodes and the process.
+impl SignalGuard {
+    /// Completes at the first signal. If the future exists at that time, or within 5 s of it, the signal ends nothing: the program has to
+    /// end its nodes and the process.
     pub fn wait(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
         self.receiver.clone().wait()
     }

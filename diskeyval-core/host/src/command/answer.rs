@@ -2,146 +2,15 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use diskeyval_proto::internal::ViewExt;
-use diskeyval_proto::record::FlightRecording;
-use diskeyval_proto::{
-    BackupStream, Batch, BatchResult, Command, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics,
-    NodeId, Outcome, Page, Peer, Position, Read, Refusal, Scan, Standing, Status, Versioned, View, Watched,
-    explain,
-};
+use diskeyval_proto::{Command, Expect, KeyRange, Read, Standing, Status, Versioned, View, explain};
 use serde::Serialize;
 
+use super::operate::{Awaited, Operate, error_reply, failed, json, not_for_clients};
 use super::request::Request;
-use super::response::{Response, write_list};
-use super::serve::BYE;
+use super::response::{BYE, Response, write_list};
 use super::{batch, expiry, health, members, ranges, text};
-use crate::{Deleted, RenewalError, Swap};
-
-/// A function that returns whether the caller of a command still waits for the answer.
-pub type Awaited<'a> = &'a (dyn Fn() -> bool + Sync);
-
-/// A lock that a command needs. It is released when it is dropped.
-pub trait Held: Send {
-    /// Returns the fencing token.
-    fn token(&self) -> u64;
-    /// Returns `true` if another process can have the lock after [`COMMAND_GRACE`](super::COMMAND_GRACE), or has it.
-    fn is_ending(&self) -> bool;
-    /// Returns how long the lock is held at least, if it is not renewed any more; `None` if that is not known.
-    fn remaining(&self) -> Option<Duration> {
-        None
-    }
-    /// Releases the lock.
-    ///
-    /// # Errors
-    /// [`Refusal::LeaseEnded`] if it was lost before.
-    fn unlock(self: Box<Self>) -> Result<(), Error>;
-}
-
-/// A node that commands are sent to. Calls block until the node has answered. Each corresponds to the method
-/// of the same name of an adapter's `Node`.
-#[allow(missing_docs)]
-pub trait Operate {
-    fn id(&self) -> &NodeId;
-    /// Returns `true` if this is a client of nodes, which can carry out commands about keys only.
-    fn is_client(&self) -> bool {
-        false
-    }
-    fn submit(&self, command: Command) -> Result<Outcome, Error>;
-    fn batch(&self, batch: Batch) -> Result<BatchResult, Error> {
-        drop(batch);
-        Err(Refusal::NotYet { why: "this program has no batches".to_owned() }.into())
-    }
-    /// Takes a lock, and holds it until `unlock`. Returns its fencing token, or `None` if it was not free within `ttl`.
-    /// Its time to live is `ttl`, but at least 2 s.
-    fn lock(&self, name: &[u8], ttl: Duration) -> Result<Option<u64>, Error> {
-        let _ = (name, ttl);
-        Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
-    }
-    /// Takes a lock like `lock`, but gives up if the caller has left by its turn.
-    fn lock_while(
-        &self,
-        name: &[u8],
-        ttl: Duration,
-        is_caller_waiting: Awaited<'_>,
-    ) -> Result<Option<u64>, Error> {
-        let _ = is_caller_waiting;
-        self.lock(name, ttl)
-    }
-    /// Takes a lock and returns its guard; `unlock` cannot release this lock. Waits for `wait` at most.
-    fn hold(
-        &self,
-        name: &[u8],
-        ttl: Duration,
-        wait: Duration,
-        is_caller_waiting: Awaited<'_>,
-    ) -> Result<Option<Box<dyn Held>>, Error> {
-        let _ = (name, ttl, wait, is_caller_waiting);
-        Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
-    }
-    /// Releases a lock that `lock` has taken. Returns its fencing token, or `None` if there is none.
-    fn unlock(&self, name: &[u8]) -> Result<Option<u64>, Error> {
-        let _ = name;
-        Ok(None)
-    }
-    fn get_with(&self, key: Bytes, read: Read) -> Result<Option<Versioned>, Error>;
-    fn view(&self) -> Result<View, Error>;
-    fn view_with(&self, read: Read) -> Result<View, Error>;
-    /// Returns a page of a linearizable scan.
-    fn scan(&self, scan: Scan) -> Result<Page, Error> {
-        Ok(self.view_with(Read::Linearizable)?.scan(&scan))
-    }
-    /// Returns the present position, for a watch of a range from now on.
-    fn position(&self, range: &KeyRange) -> Result<Position, Error> {
-        let _ = range;
-        Ok(self.view_with(Read::Local)?.position())
-    }
-    /// Waits for updates of a range after a position.
-    fn watched(&self, range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
-    /// Returns a linearizable backup.
-    fn backup(&self) -> Result<BackupStream, Error>;
-    /// Counts a backup that the caller has saved.
-    #[doc(hidden)]
-    fn note_backup(&self) {}
-    /// Returns the flight recording; `None` if the node has no flight recorder.
-    fn record(&self) -> Option<FlightRecording> {
-        None
-    }
-    fn peers(&self) -> Vec<Peer>;
-    fn members(&self) -> Result<Vec<MemberStatus>, Error>;
-    fn leader_id(&self) -> Option<NodeId>;
-    fn status(&self) -> Result<Status, Error>;
-    fn metrics(&self) -> Metrics;
-    fn snapshot(&self) -> Result<u64, Error>;
-    /// Works like `snapshot`, but stops waiting if the caller leaves. The snapshot goes on.
-    #[doc(hidden)]
-    fn snapshot_while(&self, is_caller_waiting: Awaited<'_>) -> Result<u64, Error> {
-        let _ = is_caller_waiting;
-        self.snapshot()
-    }
-    fn transfer_leadership(&self, to: Option<&NodeId>, timeout: Duration) -> Result<(), Error>;
-    fn submit_change(&self, change: MemberChange, timeout: Duration) -> Result<u64, Error>;
-    /// Works like `submit_change`, but stops waiting if the caller leaves. The change goes on.
-    #[doc(hidden)]
-    fn submit_change_while(
-        &self,
-        change: MemberChange,
-        timeout: Duration,
-        is_caller_waiting: Awaited<'_>,
-    ) -> Result<u64, Error> {
-        let _ = is_caller_waiting;
-        self.submit_change(change, timeout)
-    }
-    /// Returns the first revision of the new cluster.
-    fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error>;
-    fn reload(&self) -> Result<(), RenewalError>;
-    fn ready(&self) -> bool;
-    fn wait_ready(&self, timeout: Duration) -> Result<(), Error>;
-    /// Returns whether the node was asked to stop.
-    fn is_stopping(&self) -> bool;
-    /// Stops the node, and returns when everything is closed.
-    fn quit(&self);
-}
+use crate::api::results::{Deleted, Swap};
 
 /// Carries out a command, and returns the answer.
 pub fn answer(node: &impl Operate, request: Request) -> String {
@@ -215,21 +84,6 @@ pub(super) fn answer_while(node: &dyn Operate, request: Request, is_caller_waiti
     answer.map_or_else(failed, Response::from)
 }
 
-pub(super) fn failed(error: Error) -> Response {
-    text::one_line(&error.to_string()).into()
-}
-
-/// Returns the error that ends a command whose caller has left. Nobody reads it.
-pub(crate) fn caller_has_left() -> Error {
-    Refusal::ByNode { why: "the caller has left".into(), is_temporary: true }.into()
-}
-
-/// Returns the error of a client for commands that are not about keys.
-pub fn not_for_clients() -> Error {
-    let why = "a client cannot do this: use the prompt of a node, or `diskeyval ctl`".to_owned();
-    Refusal::ByNode { why, is_temporary: false }.into()
-}
-
 /// Waits while the node recovers its data, since commands should see all of it. That may take forever, for
 /// example if the disk is full. So `quit` is carried out at once, and commands that only show the state wait
 /// for a short time. Returns `false` if the caller has left meanwhile.
@@ -270,11 +124,6 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The time limit to write a state of any size.
 const RECOVER_TIMEOUT: Duration = Duration::from_secs(60);
-
-/// Returns the answer to an invalid command.
-pub fn error_reply(why: &str) -> String {
-    format!("error: {}", text::one_line(why))
-}
 
 fn read(found: Option<Versioned>) -> String {
     match found {
@@ -337,12 +186,5 @@ impl From<Status> for Explained {
         let problems =
             problems.map(|problem| ListedProblem { kind: problem.kind.name(), text: problem.text });
         Explained { status, explanation, health, problems: problems.collect(), tolerated_failures }
-    }
-}
-
-pub(super) fn json(what: &impl Serialize) -> String {
-    match serde_json::to_string(what) {
-        Ok(json) => text::json_line(json),
-        Err(error) => error_reply(&format!("cannot write the answer as JSON: {error}")),
     }
 }

@@ -11,9 +11,9 @@ use serde::ser::Serializer;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::answer::{Operate, json};
+use super::operate::{Operate, json};
 use super::{expiry, text};
-use crate::Added;
+use crate::api::results::Added;
 
 /// The form of the command, with an example of each operation.
 pub(super) const FORM: &str = r#"batch [{"check":"K","revision":N},{"set":"K","value":"V","seconds":N},{"add":"K","by":N},{"delete":"K"}]"#;

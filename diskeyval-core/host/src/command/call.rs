@@ -5,7 +5,7 @@ use super::request::Request;
 use super::row::Action;
 use super::syntax::{self, Reading};
 use super::{Arguments, CallerCommand, Command, Mistake, Operate, Response, error_reply, text};
-use crate::describe_lookalike;
+use crate::disk::text_files::describe_lookalike;
 
 /// A valid command.
 #[derive(Clone, Debug)]

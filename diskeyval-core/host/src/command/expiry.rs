@@ -5,9 +5,9 @@ use std::time::Duration;
 use diskeyval_proto::internal::{ViewExt, whole};
 use diskeyval_proto::{Error, Expiry, Op, OpResult, Read, Refusal};
 
-use super::answer::{Awaited, Operate};
+use super::operate::{Awaited, Operate};
 use super::text;
-use crate::Commit;
+use crate::api::results::Commit;
 
 /// Parses a number of seconds, which may have a fraction, as a time to live.
 pub(super) fn seconds(text: &[u8]) -> Result<Duration, String> {

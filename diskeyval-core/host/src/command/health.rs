@@ -191,7 +191,7 @@ mod tests {
         let mut status = node(2);
         status.trouble = Some("its disk hangs".into());
         let get = async |_, _| Err(Refusal::NoQuorum { why: "no answer".into() }.into());
-        let answer = crate::wait(health(false, get, async || Ok(status)));
+        let answer = crate::api::handle::wait(health(false, get, async || Ok(status)));
         assert_eq!(answer, "unhealthy: node-2: its disk hangs; no quorum: no answer");
     }
 }

@@ -7,7 +7,7 @@ use diskeyval_proto::internal::{Age, PositionExt, StatusExt, ViewExt};
 use diskeyval_proto::{Cause, Error, KeyRange, Position, Read, Status, Update, View, Watched};
 use serde::Serialize;
 
-use super::answer::json;
+use super::operate::json;
 use super::response::write_list;
 use super::{Arguments, Awaited, Operate, Response, text};
 

@@ -2,9 +2,8 @@
 
 use diskeyval_proto::internal::StatusExt;
 
-use super::answer::{
-    Awaited, Operate, answer_while, error_reply, failed, json, not_for_clients, wait_for_start,
-};
+use super::answer::{answer_while, wait_for_start};
+use super::operate::{Awaited, Operate, error_reply, failed, json, not_for_clients};
 use super::request::Request;
 use super::row::{Action, Group};
 use super::{Arguments, Call, Response, deletion, health, locks, reports};
@@ -79,7 +78,7 @@ impl Command {
             Command::Largest => super::loading::local_view(node).map(|view| json(&reports::largest(&view))),
             Command::Health => {
                 let get = async |key, read| node.get_with(key, read);
-                Ok(crate::wait(health::health(node.is_client(), get, async || node.status())))
+                Ok(crate::api::handle::wait(health::health(node.is_client(), get, async || node.status())))
             }
             Command::Locks => return locks::list(node).unwrap_or_else(failed),
             Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token),

@@ -8,7 +8,7 @@ use diskeyval_proto::internal::{Age, Hosts, OpExt, StatusExt};
 use diskeyval_proto::{Error, Expect, KeyRange, LeaseId, Op, Scan, Status, Versioned};
 use serde::Serialize;
 
-use super::answer::{Operate, json};
+use super::operate::{Operate, json};
 use super::response::{Response, write_list};
 use super::text;
 use crate::api::lock_queue::{QUEUES, parse_queue_key, queue_prefix};

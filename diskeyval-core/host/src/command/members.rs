@@ -6,7 +6,7 @@ use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
 use diskeyval_proto::{Error, Member, MemberChange, NodeId, Part, Read, Refusal};
 
-use super::answer::Operate;
+use super::operate::Operate;
 use crate::log;
 
 /// The time limit: a new member may have to receive a large snapshot.

@@ -5,10 +5,10 @@ use std::time::Duration;
 use diskeyval_proto::{Error, KeyRange, Position, Scan, Update, Watched};
 use serde::Serialize;
 
-use super::answer::{Awaited, Operate, json};
+use super::operate::{Awaited, Operate, json};
 use super::response::{Response, write_list};
 use super::text;
-use crate::save_backup;
+use crate::disk::backup::save_backup;
 
 #[derive(Serialize)]
 struct Pair {

@@ -8,7 +8,7 @@ use diskeyval_proto::internal::{SmallSort, ViewExt};
 use diskeyval_proto::{Error, KeyRange, View};
 use serde_json::{Value, json};
 
-use super::{Arguments, Awaited, Operate, Response, answer, text};
+use super::{Arguments, Awaited, Operate, Response, operate, text};
 
 /// How many keys `largest` shows.
 const LARGEST: usize = 16;
@@ -54,5 +54,5 @@ pub(super) fn clients(node: &dyn Operate, _: &Arguments, _: Awaited<'_>) -> Resu
             "blockingMicros": tally.blocking_micros, "command": tally.last_command, "host": hosts.get(name),
         })
     });
-    Ok(answer::json(&rows.collect::<Value>()).into())
+    Ok(operate::json(&rows.collect::<Value>()).into())
 }

@@ -3,6 +3,9 @@
 use std::fmt::{self, Display, Formatter};
 use std::io::{self, BufWriter, Write};
 
+/// The answer to `quit`.
+pub const BYE: &str = "bye";
+
 /// An answer of one line.
 pub struct Response(Box<dyn Display>);
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use diskeyval_proto::{Batch, BatchResult, Error, Instant, Op, OpResult};
 
 use super::{Awaited, Operate};
-use crate::Clock;
+use crate::clock::Clock;
 
 /// A command gives up after so long without a success.
 const PATIENCE: Duration = Duration::from_secs(60);

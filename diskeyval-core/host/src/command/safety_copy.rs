@@ -9,14 +9,14 @@ use diskeyval_proto::Status;
 use diskeyval_proto::internal::{Lifetime, StatusExt, millis};
 use serde::{Deserialize, Serialize};
 
-use super::answer::json;
+use super::operate::json;
 use super::stream::export_line;
 use super::{from_hex, to_hex};
+use crate::clock::since_1970;
 use crate::disk::data_directory::DataDirectory;
 use crate::disk::deleted::{CopyFile, Deleted};
 use crate::disk::open_directory::Access;
-use crate::driver::clock::since_1970;
-use crate::io_error_text;
+use crate::error::io_error_text;
 
 const VERSION: u32 = 1;
 

@@ -5,14 +5,11 @@ use std::ops::ControlFlow;
 
 use diskeyval_proto::Limits;
 
-use super::answer::{Awaited, Operate, error_reply};
 use super::kinds::Command;
 use super::line::{Line, read_line};
+use super::operate::{Awaited, Operate, error_reply};
 use super::request::Request;
-use super::response::Response;
-
-/// The answer to `quit`.
-pub const BYE: &str = "bye";
+use super::response::{BYE, Response};
 
 /// The reply to a line.
 #[derive(Debug, PartialEq, Eq)]

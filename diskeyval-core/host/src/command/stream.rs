@@ -7,11 +7,11 @@ use bytes::Bytes;
 use diskeyval_proto::internal::{KeyRangeExt, ViewExt};
 use diskeyval_proto::{BackupStream, Error, KeyRange, Read, Scan, View};
 
-use super::answer::{Operate, error_reply, json, not_for_clients};
 use super::for_callers::CallerCommand;
+use super::operate::{Operate, error_reply, json, not_for_clients};
 use super::{text, to_hex};
-use crate::BackupError;
 use crate::api::lock_queue::parse_queue_key;
+use crate::disk::backup::BackupError;
 
 /// A chunk of lines ends at this size, or after this many keys.
 const CHUNK_BYTES: usize = 256 << 10;

@@ -13,7 +13,7 @@ use diskeyval_proto::{Error, Expect, Op, Read, Status};
 use serde::Serialize;
 use tracing::info;
 
-use super::answer::json;
+use super::operate::json;
 use super::response::write_list;
 use super::retries::Steps;
 use super::{Arguments, Awaited, Operate, Response, text};

@@ -7,7 +7,7 @@ use diskeyval_proto::internal::ViewExt;
 use diskeyval_proto::{Error, KeyRange, View};
 use serde_json::{Value, json};
 
-use super::{Arguments, Awaited, Operate, Response, answer, text};
+use super::{Arguments, Awaited, Operate, Response, operate, text};
 
 /// How many segments are shown.
 const SHOWN: usize = 30;
@@ -24,7 +24,7 @@ struct Segment {
 }
 
 pub(super) fn usage(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
-    Ok(answer::json(&of(&super::loading::local_view(node)?, &given.bytes(0))).into())
+    Ok(operate::json(&of(&super::loading::local_view(node)?, &given.bytes(0))).into())
 }
 
 fn of(view: &View, prefix: &[u8]) -> Value {

@@ -8,8 +8,10 @@ use std::time::Duration;
 
 use diskeyval_proto::{ClientAccess, ClientConfig, Config, ConfigError, Error, Refusal};
 
+use crate::api::handle::Handle;
 use crate::dev::certs::{Authority, CertsError};
-use crate::{Handle, NodeState, StartError};
+use crate::driver::node_state::NodeState;
+use crate::error::StartError;
 
 /// The name of the client of a development cluster.
 const CLIENT: &str = "dev";

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use diskeyval_proto::internal::{BYTES_FOLLOW_BACKUP, BackupSummary, BackupVerifier};
 use diskeyval_proto::{Backup, BackupReader, BackupStream, BadBackup, Error, Fault};
 
-use crate::StartError;
+use crate::error::StartError;
 
 /// Why a backup was not written, read or restored.
 #[derive(Debug)]

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex};
 use tracing::warn;
 
 use super::open_directory::OpenDirectory;
+use super::volume::VolumeGauge;
 use crate::log;
 use crate::sync::lock;
 
@@ -19,6 +20,7 @@ static LOCKED: Mutex<Vec<Arc<DataDirectory>>> = Mutex::new(Vec::new());
 #[derive(Debug)]
 pub(crate) struct DataDirectory {
     pub(crate) files: OpenDirectory,
+    pub(crate) volume: VolumeGauge,
     /// The result of the last check.
     location: Mutex<Location>,
 }
@@ -39,7 +41,11 @@ pub(super) struct Listing(pub(super) Arc<DataDirectory>);
 
 impl Listing {
     pub(super) fn new(files: OpenDirectory) -> Listing {
-        let directory = Arc::new(DataDirectory { files, location: Mutex::new(Location::AtItsPath) });
+        let directory = Arc::new(DataDirectory {
+            files,
+            volume: VolumeGauge::default(),
+            location: Mutex::new(Location::AtItsPath),
+        });
         lock(&LOCKED).push(directory.clone());
         Listing(directory)
     }

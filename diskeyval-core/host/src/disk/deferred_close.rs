@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread::{self, JoinHandle};
 
-use crate::Clock;
+use crate::clock::Clock;
 
 type Queued = (File, Arc<()>);
 

@@ -11,7 +11,7 @@ use tracing::warn;
 
 use super::data_directory::DataDirectory;
 use super::open_directory::Access;
-use crate::driver::clock::since_1970;
+use crate::clock::since_1970;
 use crate::log;
 
 const NAME: &str = "deleted";
@@ -125,7 +125,7 @@ mod tests {
     use std::time::UNIX_EPOCH;
 
     use super::*;
-    use crate::Directory;
+    use crate::disk::directory::Directory;
 
     #[test]
     fn old_copies_go_first_and_other_files_stay() {

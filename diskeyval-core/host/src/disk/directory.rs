@@ -13,8 +13,9 @@ use super::data_directory::{DataDirectory, Listing, Location};
 use super::deleted::Deleted;
 use super::open_directory::{Access, OpenDirectory};
 use super::permissions::{self, cannot_use};
+use crate::error::StartError;
+use crate::log;
 use crate::takeover::take_over;
-use crate::{StartError, VolumeGauge, log};
 
 /// The name of the lock file, which always stays. Releases up to 0.1.5 lock only this file, and not every system can lock a directory.
 const LOCK: &str = "lock";
@@ -35,7 +36,6 @@ pub struct Directory {
     /// These two hold their locks until they are dropped.
     _directory_lock: Option<File>,
     lock_file: File,
-    pub(super) volume: VolumeGauge,
 }
 
 impl Directory {
@@ -82,12 +82,7 @@ impl Directory {
         files.check_writable().map_err(failed)?;
         // Makes the directory entry of the lock durable, and the removal of files.
         files.sync().map_err(failed)?;
-        Ok(Directory {
-            listing: Listing::new(files),
-            _directory_lock,
-            lock_file,
-            volume: VolumeGauge::default(),
-        })
+        Ok(Directory { listing: Listing::new(files), _directory_lock, lock_file })
     }
 
     /// Restores the locks after a removal, and checks whether the path still leads to this directory. May block.

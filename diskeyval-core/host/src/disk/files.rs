@@ -9,12 +9,13 @@ use bytes::Bytes;
 use diskeyval_proto::{DiskDone, DiskError, DiskOp, FileName, Instant};
 use tracing::warn;
 
+use crate::clock::Clock;
 use crate::disk::data_directory::Location;
 use crate::disk::deferred_close::DeferredClose;
-use crate::disk::directory::{quarantine_name, unfinished_name};
+use crate::disk::directory::{Directory, quarantine_name, unfinished_name};
 use crate::disk::open_directory::{Access, OpenDirectory};
 use crate::error::too_many_open;
-use crate::{Clock, Directory, log};
+use crate::log;
 
 /// Carries out disk operations.
 #[doc(alias = "Perform")]
@@ -135,6 +136,7 @@ impl Files {
             let copies = self.directory.deleted().prune(u64::MAX);
             if let (Some(free), Ok(files)) = (self.directory.files().free_bytes(), self.list()) {
                 self.directory
+                    .shared()
                     .volume
                     .set(files.iter().map(|(_, size)| *size).chain([copies]).fold(free, u64::saturating_add));
             }

@@ -43,7 +43,7 @@ mod tests {
     use std::io::{self, ErrorKind, Write};
 
     use super::*;
-    use crate::driver::clock::since_1970;
+    use crate::clock::since_1970;
 
     macro_rules! test_of {
         ($name:ident, $kind:ty) => {

@@ -5,7 +5,7 @@ use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use crate::StartError;
+use crate::error::StartError;
 
 /// Returns the options to create a file that only its owner can use, for reading and writing.
 pub(crate) fn file() -> OpenOptions {

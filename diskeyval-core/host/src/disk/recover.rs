@@ -10,9 +10,11 @@ use diskeyval_proto::Recovery;
 use diskeyval_proto::internal::{RecovererExt, revision_ceiling};
 use diskeyval_proto::storage::{NoRecovery, Recoverer};
 
-use crate::driver::clock::since_1970;
-use crate::driver::start;
-use crate::{Directory, DiskBackend, Files, StartError};
+use crate::clock::since_1970;
+use crate::crypto;
+use crate::disk::directory::Directory;
+use crate::disk::files::{DiskBackend, Files};
+use crate::error::StartError;
 
 /// The directory of a stopped node, from which a cluster can be restarted after it lost its quorum for good (etcd:
 /// *force new cluster*). While this value exists, no node can start in the directory.
@@ -73,7 +75,7 @@ impl Recoverable {
         fs::metadata(dir).map_err(unusable)?;
         let text = dir.to_str().ok_or_else(|| unusable(io::Error::other("its name is no text")))?;
         let date = since_1970();
-        let mut recoverer = Recoverer::new(start::seed()?).at(Some(date));
+        let mut recoverer = Recoverer::new(crypto::seed()?).at(Some(date));
         let mut files = Files::new(Directory::open(text)?);
         run_disk_ops(&mut recoverer, &mut files)?;
         match recoverer.found().cloned() {

@@ -12,12 +12,14 @@ use diskeyval_proto::{
     Ticket,
 };
 
-use crate::disk::directory::{end_restore, is_half_restored};
+use crate::clock::{Clock, since_1970};
+use crate::crypto;
+use crate::disk::backup::BackupError;
+use crate::disk::directory::{Directory, end_restore, is_half_restored};
+use crate::disk::files::{DiskBackend, Files};
 use crate::disk::open_directory::OpenDirectory;
 use crate::disk::recover::warn_if_ahead;
-use crate::driver::clock::since_1970;
-use crate::driver::start;
-use crate::{BackupError, Clock, Directory, DiskBackend, Files, StartError};
+use crate::error::StartError;
 
 /// How long a directory may take to get the keys of a backup.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
@@ -91,7 +93,7 @@ fn restore_with<P: DiskBackend>(
     let mut settings = config.persist(text).validate().map_err(StartError::from)?;
     // The node must not bootstrap an empty cluster before it gets the keys.
     settings.set_joins();
-    let seed = start::seed()?;
+    let seed = crypto::seed()?;
     let directory = Directory::begin_restore(text)?;
     let restored = directory.shared().clone();
     let files = perform(Files::new(directory));

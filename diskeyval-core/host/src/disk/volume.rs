@@ -1,18 +1,12 @@
 //! Passes the size of the volume from the thread of the disk to the driver. Measuring it may block, as any use of a disk may.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The bytes that the files of a node can take: their sizes, and the free space. Zero: there is no new measurement.
-#[derive(Clone, Debug, Default)]
-pub struct VolumeGauge(Arc<AtomicU64>);
+#[derive(Debug, Default)]
+pub struct VolumeGauge(AtomicU64);
 
 impl VolumeGauge {
-    /// Returns the gauge that [`Files`](crate::Files) in this directory set.
-    pub fn of(directory: &crate::Directory) -> VolumeGauge {
-        directory.volume.clone()
-    }
-
     pub(crate) fn set(&self, bytes: u64) {
         self.0.store(bytes, Ordering::Relaxed);
     }

@@ -8,8 +8,10 @@ use std::time::Duration;
 use diskeyval_proto::{DiskDone, DiskError, DiskOp, NodeId, OpId};
 use tracing::{error, warn};
 
+use crate::clock::Clock;
+use crate::disk::files::{DiskBackend, completes_with, describe_disk_op};
 use crate::error::RAISE_LIMIT;
-use crate::{Clock, DiskBackend, completes_with, describe_disk_op, log};
+use crate::log;
 
 /// Slower operations are logged.
 const SLOW_OPERATION: Duration = Duration::from_secs(1);

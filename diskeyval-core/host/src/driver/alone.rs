@@ -7,8 +7,10 @@ use diskeyval_proto::internal::without_cluster;
 use diskeyval_proto::{Config, ConfigError};
 use tracing::{info, warn};
 
+use crate::error::StartError;
+use crate::log;
 use crate::net::discovery::stored_id;
-use crate::{StartError, log, new_secret};
+use crate::net::secret::new_secret;
 
 /// The same options serve in production and on a laptop, so those of a cluster are no error here.
 const IGNORED: &str = "it ignores `listen`, its id, secrets and the rules for remote clients, and all its ports are on loopback";

@@ -5,13 +5,17 @@ use std::mem;
 use std::time::Duration;
 
 use diskeyval_proto::tls::Policy;
-use diskeyval_proto::{Event, Instant, Limits, Metrics, Refusal, Request, Ticket};
+use diskeyval_proto::{
+    CertificateStatus, ConfigError, Event, Instant, Limits, Metrics, Refusal, Request, Ticket,
+};
 
+use crate::clock::Clock;
+use crate::driver::dropped_writes::DroppedWrites;
 use crate::driver::local_reads::LocalReads;
-use crate::ports::redis::RedisFiles;
+use crate::driver::node_state::StopReason;
+use crate::net::renewal::RenewalError;
 use crate::sync::{Arc, Mutex, MutexGuard, OnceLock, lock};
 use crate::troubles::Troubles;
-use crate::{Clock, DroppedWrites, RenewalError, StopReason};
 
 /// A message to the driver.
 #[derive(Debug)]
@@ -64,12 +68,28 @@ pub trait Requester {
     }
 }
 
+/// The files with the passwords and certificates of the Redis port.
+pub(crate) trait PortFiles: Send + Sync {
+    /// Reads the files again, and may block. Returns `false` if the port has none.
+    fn reload(&self) -> Result<bool, ConfigError>;
+
+    /// Switches to the new certificates of the node.
+    fn renew(&self, node: &Policy);
+
+    /// Describes the files that cannot be used.
+    fn problem(&self) -> Option<String>;
+
+    fn certificates(&self) -> Vec<CertificateStatus>;
+}
+
 /// Requests since the last turn. The driver takes all of them at once.
 pub struct Inbox<R> {
     state: Mutex<State<R>>,
-    wake: Box<dyn Fn() + Send + Sync>,
+    wake: Arc<dyn Fn() + Send + Sync>,
+    /// How long a node with discovery may wait for a successor when it ends.
+    pub(crate) handover: OnceLock<Duration>,
     /// The files of the port for Redis clients. The handle reloads them, and the driver reports their dates.
-    pub(crate) redis_files: OnceLock<Arc<RedisFiles>>,
+    pub(crate) redis_files: OnceLock<Arc<dyn PortFiles>>,
     /// The latencies of Redis clients, and the number of their connections.
     pub(crate) redis_load: Arc<Mutex<(diskeyval_proto::internal::Latencies, usize)>>,
     /// What other threads have counted, and what they have found wrong with the node.
@@ -119,7 +139,8 @@ impl<R: Requester> Inbox<R> {
             troubles: Arc::default(),
             local_reads: LocalReads::default(),
             state: Mutex::new(state),
-            wake: Box::new(wake),
+            wake: Arc::new(wake),
+            handover: OnceLock::new(),
         }
     }
 
@@ -206,6 +227,11 @@ impl<R: Requester> Inbox<R> {
         if let RenewalError::Bad(why) = error {
             self.push(InboxMessage::Tell { event: Event::CertsRefused { why: format!("{why}") } });
         }
+    }
+
+    /// Returns the function that ends the driver's wait, for threads that have something else for it than a message.
+    pub(crate) fn waker(&self) -> Arc<dyn Fn() + Send + Sync> {
+        self.wake.clone()
     }
 
     /// Marks the driver as waiting. Returns false if a request is there already: then it must not wait.

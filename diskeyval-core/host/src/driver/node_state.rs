@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use diskeyval_proto::{Doubt, Error, Fault, Instant, Metrics, NodeId, Refusal, StorageFault};
 
-use crate::TimeSource;
+use crate::clock::TimeSource;
 
 /// The state that a driver publishes after each turn. Each method that changes it returns whether waiters must be woken.
 #[doc(alias = "News")]

@@ -14,13 +14,15 @@ use diskeyval_proto::record::{Alarm, FlightRecorder, FlightRecording, FullRecord
 use diskeyval_proto::{Config, Effect, Engine, Input, Instant, NodeId, Seed, Settings};
 use tracing::{info, warn};
 
+use crate::clock::{Clock, since_1970};
 use crate::disk::data_directory::DataDirectory;
 use crate::disk::open_directory::{Access, OpenDirectory};
 use crate::disk::permissions;
-use crate::driver::clock::since_1970;
 use crate::driver::flight::Flight;
+use crate::driver::node_state::StopReason;
+use crate::error::{StartError, io_error_text};
+use crate::log;
 use crate::sync::lock;
-use crate::{Clock, StartError, StopReason, io_error_text, log};
 
 /// The minimum time between two flight recordings that a node saves by itself, and the number of files that it keeps.
 const MIN_SAVE_INTERVAL: Duration = Duration::from_secs(3600);

@@ -1,41 +1,30 @@
 //! Prepares everything that a node needs, before it runs.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, ToSocketAddrs};
-use std::sync::Arc;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
 
+use diskeyval_proto::identity::{Identity, of_certificate};
 use diskeyval_proto::internal::{AddressExt, ClientSettingsExt, ConfigExt, SettingsExt, pem};
-#[cfg(unix)]
-use std::time::Duration;
-
-use rustls::crypto::CryptoProvider;
-use socket2::{Domain, Socket, Type};
+use diskeyval_proto::tls::Policy;
+use diskeyval_proto::{ClientConfig, ClientSettings, Config, Secret, Seed, Settings};
 use tracing::{info, warn};
 
+use crate::crypto::seed;
+use crate::disk::directory::Directory;
 use crate::driver::memory::with_memory;
-use crate::net::discovery::without_loopback;
+use crate::error::StartError;
+use crate::log;
+use crate::net::discovery::{choose_id, without_loopback};
+use crate::net::renewal::Renewal;
 use crate::net::rotation::with_repeated_names;
-use crate::takeover::take_over;
-use crate::{Directory, Renewal, StartError, io_error_text, log, readable_secret_warning};
-use diskeyval_proto::identity::{Identity, of_certificate};
-use diskeyval_proto::tls::Policy;
-use diskeyval_proto::{
-    Address, ClientConfig, ClientSettings, Config, ConfigError, DialError, Secret, Seed, Settings, Tls,
-};
+use crate::net::secret::readable_secret_warning;
+use crate::net::sockets::{bind_first, resolve};
 
 /// The number of connections that may wait to be accepted, if the operating system allows that many
 /// (`somaxconn`, 4096 on Linux). The standard library requests 128, which a flood of connections fills
 /// between two turns of a node. TCP then delays all others for seconds, including those of members.
 #[cfg(unix)]
 const PEER_BACKLOG: i32 = 4096;
-
-/// The listen backlog of the Redis port and the monitor, as in Redis.
-#[cfg(unix)]
-const PORT_BACKLOG: i32 = 511;
-
-/// After this time without a packet, the system asks whether an idle client is still there, as in Redis.
-#[cfg(unix)]
-const KEEPALIVE: Duration = Duration::from_secs(300);
 
 /// Everything that a node needs to run. The configuration was checked, and the directory is locked.
 #[doc(alias = "Ground")]
@@ -119,23 +108,6 @@ pub fn bind(config: &Config) -> Result<TcpListener, StartError> {
     bound.map_err(|source| StartError::Bind { address: address.clone(), source })
 }
 
-/// Binds the first address that can be used. `::` also takes IPv4, which by default it does not on Windows and the BSDs.
-fn bind_first(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
-    take_over(io::ErrorKind::AddrInUse, || match addresses {
-        [address @ SocketAddr::V6(_)] if address.ip().is_unspecified() => {
-            let socket = Socket::new(Domain::IPV6, Type::STREAM, None)?;
-            // OpenBSD has no sockets for both families.
-            let _ = socket.set_only_v6(false);
-            // As the standard library does. On Windows, it would let other processes take the port.
-            socket.set_reuse_address(cfg!(not(windows)))?;
-            socket.bind(&(*address).into())?;
-            socket.listen(128)?;
-            Ok(socket.into())
-        }
-        _ => TcpListener::bind(addresses),
-    })
-}
-
 /// Checks everything that can be wrong, and locks the directory. Writes the real port and address of the
 /// listener, and the memory of the process, to the configuration, and extends the queue of the listener. May block.
 ///
@@ -165,7 +137,7 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     if config.host.parse::<IpAddr>().is_ok() {
         config.host = local_addr.ip().to_string();
     }
-    crate::choose_id(config)?;
+    choose_id(config)?;
     for warning in std::mem::take(config.warnings_mut()).into_iter().chain(config.likely_mistakes()) {
         warn!(target: log::START, node = %config.node_id, "{warning}");
     }
@@ -175,6 +147,7 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     config.limits = with_memory(&config.limits);
     let mut settings = config.validate()?;
     settings.apply_later();
+    settings.set_listener(local_addr, config.advertise.clone());
     let (renewal, policy) = Renewal::begin(config)?;
     let seed = seed()?;
     // This is last, since it creates a directory, and everything before can fail without a trace.
@@ -214,96 +187,12 @@ fn host_name() -> Option<String> {
     (!name.is_empty()).then_some(name)
 }
 
-/// Binds a port for programs that are not members, with a long backlog and TCP keepalive.
-pub(crate) fn listen(addresses: &[SocketAddr]) -> io::Result<TcpListener> {
-    let listener = bind_first(addresses)?;
-    #[cfg(unix)]
-    {
-        use rustix::net::sockopt;
-        // Accepted connections inherit this. The port works without it as well.
-        let _ = rustix::net::listen(&listener, PORT_BACKLOG);
-        let _ = sockopt::set_socket_keepalive(&listener, true);
-        #[cfg(not(target_os = "openbsd"))]
-        let _ = sockopt::set_tcp_keepidle(&listener, KEEPALIVE)
-            .and_then(|()| sockopt::set_tcp_keepintvl(&listener, KEEPALIVE / 3))
-            .and_then(|()| sockopt::set_tcp_keepcnt(&listener, 3));
-    }
-    Ok(listener)
-}
-
-/// Returns all addresses of a host, in the order of the resolver. May block while the name is resolved.
-///
-/// # Errors
-/// Those of the resolver, or that the name has no address.
-pub fn resolve(address: &Address) -> io::Result<Vec<SocketAddr>> {
-    let found: Vec<_> = (address.host(), address.port()).to_socket_addrs()?.collect();
-    if found.is_empty() {
-        return Err(io::Error::new(io::ErrorKind::NotFound, "the name has no address"));
-    }
-    Ok(found)
-}
-
-/// Converts the error of a connection attempt.
-pub fn dial_error(address: &SocketAddr, error: &io::Error) -> DialError {
-    match (error.kind(), address) {
-        (io::ErrorKind::ConnectionRefused, _) => DialError::Refused,
-        (io::ErrorKind::TimedOut, _) => DialError::Silent,
-        // The operating system reports only "invalid argument".
-        (_, SocketAddr::V6(v6)) if v6.ip().is_unicast_link_local() && v6.scope_id() == 0 => {
-            DialError::Other(format!(
-                "{} is a link-local address without its network interface: add the name of that, as in [{}%eth0]:{}",
-                v6.ip(),
-                v6.ip(),
-                v6.port()
-            ))
-        }
-        _ => DialError::Other(io_error_text(error)),
-    }
-}
-
-/// Returns random bytes from the cryptography provider.
-pub(crate) fn seed() -> Result<Seed, StartError> {
-    let mut seed = [0; 32];
-    match provider() {
-        Some(provider) if provider.secure_random.fill(&mut seed).is_ok() => Ok(Seed(seed)),
-        _ => {
-            let source = io::Error::other("the generator failed, or none was built in");
-            Err(StartError::io("draw random numbers", source))
-        }
-    }
-}
-
-pub(crate) fn policy(pem: &Tls, own: &Identity) -> Result<Policy, ConfigError> {
-    match provider() {
-        Some(provider) => Policy::of(pem, own, Arc::new(provider)),
-        None => {
-            let why = "this program was built without cryptography: enable the feature `ring` or `aws-lc-rs`"
-                .into();
-            Err(ConfigError::BadTls { part: "cert", why })
-        }
-    }
-}
-
-fn provider() -> Option<CryptoProvider> {
-    #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
-    let provider = Some(diskeyval_proto::internal::provider());
-    #[cfg(not(any(feature = "ring", feature = "aws-lc-rs")))]
-    let provider = None;
-    provider
-}
-
-pub(crate) fn no_tls() -> ConfigError {
-    ConfigError::BadTls {
-        part: "cert",
-        why: "there is none, and nodes speak only mutual TLS: give a secret with `Config::secret_file`, or set certificate, key and CA with `Config::tls`, or \
-              their files with `Config::tls_files` (for a client, `ClientConfig` has the same methods)"
-            .into(),
-    }
-}
-
 #[cfg(test)]
 mod link_local {
+    use diskeyval_proto::{ConfigError, DialError};
+
     use super::*;
+    use crate::net::sockets::dial_error;
 
     #[test]
     fn a_link_local_address_without_interface_is_refused_for_listening_and_dialling() {
@@ -324,12 +213,14 @@ mod link_local {
 mod tests {
     use std::fs;
     use std::net::TcpStream;
+    use std::time::Duration;
 
     use super::*;
+    use crate::net::sockets::{KEEPALIVE, listen};
 
     /// Opens so many connections that nobody accepts, if the system allows as many.
     fn fill_backlog(at: SocketAddr, most: usize) -> Vec<TcpStream> {
-        crate::raise_file_limit();
+        crate::net::file_limit::raise_file_limit();
         let allowed = fs::read_to_string("/proc/sys/net/core/somaxconn").expect("Linux says so");
         let fill_backlog = allowed.trim().parse().map_or(128, |allowed: usize| allowed.min(most));
         let connect = |nth| {

@@ -14,7 +14,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{
-    AnswerExt, Begun, BuildIdHasher, Caller, EngineExt, Latencies, Measured, RequestExt, StatusExt, Tally,
+    AnswerExt, Begun, BuildIdHasher, Caller, EngineExt, Latencies, Measured, RequestExt, SettingsExt,
+    StatusExt, Tally,
 };
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
@@ -24,15 +25,22 @@ use diskeyval_proto::{
 };
 use tracing::{debug, error, warn};
 
+use crate::clock::{Clock, TimeSource};
 use crate::disk::data_directory::DataDirectory;
 use crate::disk::recover::warn_if_ahead;
+use crate::disk::volume::VolumeGauge;
+use crate::driver::dropped_writes::DroppedWrites;
+use crate::driver::event_log::EventLog;
+use crate::driver::inbox::{Inbox, InboxMessage, Requester};
 use crate::driver::memory::MemoryGauge;
+use crate::driver::node_state::{NodeState, StopReason};
 use crate::driver::problem_log;
+use crate::driver::recorders::{FlightHandle, PendingRecordings, Recorders};
+use crate::log;
+use crate::net::discovery::Resolver;
+use crate::net::loopback::Loopback;
+use crate::net::renewal::ExpiryWarnings;
 use crate::troubles::Trouble;
-use crate::{
-    Clock, DroppedWrites, EventLog, ExpiryWarnings, FlightHandle, Inbox, InboxMessage, Loopback, NodeState,
-    PendingRecordings, Recorders, Requester, StopReason, TimeSource, VolumeGauge, log,
-};
 
 /// How often to check whether a certificate expires soon.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
@@ -206,7 +214,8 @@ pub struct Turns<R> {
     check_problems_at: Instant,
     recorders: Recorders,
     memory: Option<MemoryGauge>,
-    volume: Option<VolumeGauge>,
+    /// `None` without discovery, and once the program resolves the names by itself.
+    resolver: Option<Resolver>,
 }
 
 /// A request that the engine has not answered yet.
@@ -229,7 +238,7 @@ enum Opening {
 }
 
 impl<R: Requester> Turns<R> {
-    /// The ticket of the driver's own status request.
+    /// The ticket of the driver's own requests.
     const OWN: Ticket = Tickets::<(R, bool)>::OWN;
 
     /// Wraps an engine. `has_disk` says whether it reads a directory first.
@@ -244,7 +253,7 @@ impl<R: Requester> Turns<R> {
         Turns {
             memory: engine.as_node().and_then(|node| MemoryGauge::new(node.memory_bytes()?)),
             event_log: EventLog::new(node.clone()),
-            volume: None,
+            resolver: None,
             time: TimeSource::System(recorders.clock().clone()),
             recorders,
             node,
@@ -274,7 +283,7 @@ impl<R: Requester> Turns<R> {
         }
     }
 
-    /// Shows every turn to the recorders of a node. Call this before the first turn.
+    /// Shows every turn to the recorders of a node, and watches its directory and the size of its volume. Call this before the first turn.
     #[must_use]
     pub fn recorded_by(self, recorders: Recorders) -> Turns<R> {
         Turns {
@@ -285,10 +294,11 @@ impl<R: Requester> Turns<R> {
         }
     }
 
-    /// Passes the measurements of a volume on to the engine.
+    /// Does nothing: [`recorded_by`](Turns::recorded_by) finds the volume.
+    #[doc(hidden)]
     #[must_use]
-    pub fn on_volume(self, volume: Option<VolumeGauge>) -> Turns<R> {
-        Turns { volume, ..self }
+    pub fn on_volume(self, _: Option<VolumeGauge>) -> Turns<R> {
+        self
     }
 
     /// Returns the flight recorder, for [`Link::with_flight`](crate::Link::with_flight).
@@ -334,12 +344,12 @@ impl<R: Requester> Turns<R> {
         // time is taken: a reading from before the reception could make an old lease look young.
         let now = self.time.now();
         adapter.expire(now);
-        let mut recording = self.recorders.begin(now, first_request_at);
-        adapter.inbox().local_reads.withdraw();
         let is_node = self.engine.as_node().is_some();
         if is_node && self.started_at.is_none() {
-            self.started_at = Some(self.time.date_of(now));
+            self.begin_duties(adapter.inbox(), now);
         }
+        let mut recording = self.recorders.begin(now, first_request_at);
+        adapter.inbox().local_reads.withdraw();
         let mut turn = self.engine.turn(now);
         let mut feed = |input: Input| {
             recording.input(&input);
@@ -359,8 +369,13 @@ impl<R: Requester> Turns<R> {
         if let Some(usage) = self.memory.as_mut().and_then(|gauge| gauge.poll(now)) {
             feed(Input::Memory(usage));
         }
-        if let Some(bytes) = self.volume.as_ref().and_then(VolumeGauge::take) {
+        if let Some(bytes) = self.directory.as_ref().and_then(|directory| directory.volume.take()) {
             feed(Input::Volume(bytes));
+        }
+        if let Some(requests) = self.resolver.as_ref().and_then(Resolver::take) {
+            for request in requests {
+                feed(Input::Ask { ticket: Self::OWN, request, budget: Duration::ZERO });
+            }
         }
         if !self.messages.is_empty() {
             self.dropped_writes.take().into_iter().for_each(|ticket| feed(Input::Dropped { ticket }));
@@ -383,6 +398,8 @@ impl<R: Requester> Turns<R> {
                         self.stop_by.get_or_insert(now + self.stop_timeout);
                     } else if matches!(request, Request::Recover) {
                         feed(Input::Date(self.time.date_of(now)));
+                    } else if matches!(request, Request::Discovered { .. }) {
+                        self.resolver = None;
                     }
                     let has_effect = request.has_effect();
                     if has_effect {
@@ -554,6 +571,35 @@ impl<R: Requester> Turns<R> {
         end
     }
 
+    /// Begins what a node does beside its engine, in its first turn. Only settings from [`prepare`](crate::prepare) have a
+    /// listener, so a simulated node resolves no names.
+    #[cold]
+    fn begin_duties(&mut self, inbox: &Inbox<R>, now: Instant) {
+        self.started_at = Some(self.time.date_of(now));
+        let node = &self.node;
+        if self.opening != Opening::Done
+            && self.directory.is_none()
+            && matches!(self.time, TimeSource::System(_))
+        {
+            warn!(
+                target: log::TURNS, %node,
+                "this node does not measure its volume, and may fill it: its adapter has to call `Turns::recorded_by`, or use `host::adapter`"
+            );
+        }
+        if let Some(settings) = self.engine.as_node().and_then(EngineExt::replica_settings)
+            && let Some((discovery, (own, advertised))) =
+                settings.discovery().zip(settings.listener().cloned())
+        {
+            inbox.handover.get_or_init(|| discovery.handover);
+            match Resolver::start(node, discovery.names.clone(), own, advertised, inbox.waker()) {
+                Ok(resolver) => self.resolver = Some(resolver),
+                Err(error) => {
+                    error!(target: log::TURNS, %node, %error, "cannot start a thread, so this node finds no replicas: restart it");
+                }
+            }
+        }
+    }
+
     #[cold]
     fn check_problems(&mut self, adapter: &impl Adapter<Reply = R>, now: Instant) {
         self.check_problems_at = now + problem_log::INTERVAL;
@@ -584,6 +630,7 @@ impl<R: Requester> Turns<R> {
 
     /// Answers every outstanding request with an error, and refuses later ones.
     pub fn finish(&mut self, adapter: &mut impl Adapter<Reply = R>, end: &StopReason) {
+        self.resolver = None;
         // Answers of the last turn go first, if a panic has cut it short.
         let mut answers = mem::take(&mut self.answers);
         for ask in adapter.inbox().close(end.clone()).into_iter().chain(self.messages.drain(..)) {

@@ -2,7 +2,9 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{fs, io, thread};
 
@@ -11,8 +13,10 @@ use diskeyval_proto::internal::node_of_superblock;
 use diskeyval_proto::{Address, Config, Discovery, FileName, NodeId, Request};
 
 use super::secret::hex;
-use crate::driver::start::seed;
-use crate::{Handle, Link, StartError, io_error_text, resolve, wait};
+use crate::crypto::seed;
+use crate::error::{StartError, io_error_text};
+use crate::net::sockets::resolve;
+use crate::sync::lock;
 
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -39,34 +43,62 @@ pub(crate) fn stored_id(config: &Config) -> Option<NodeId> {
     node_of_superblock(&fs::read(path).ok()?)
 }
 
-/// Resolves the names of a node with discovery every second, until the node ends.
+/// Resolves the names of a node with discovery every second, until it is dropped.
 ///
-/// Nobody waits for the thread: a resolver can block for a long time.
-///
-/// # Errors
-/// The thread cannot be started.
-pub fn discover(config: &Config, link: &Arc<Link>, local_addr: SocketAddr) -> Result<(), StartError> {
-    let Some(Discovery { names, handover, .. }) = config.discovery.clone() else { return Ok(()) };
-    link.handover.get_or_init(|| handover);
-    let handle = Handle::new(link.clone(), RESOLVE_INTERVAL);
-    let thread = thread::Builder::new().name(format!("dkv-{}-dns", handle.id()));
-    let advertised = config.advertise.clone();
-    let follow = move || {
-        let mut known = None;
-        loop {
-            let found = resolve_all(&names, local_addr, resolve, source_towards);
-            if known.as_ref() != Some(&found) {
-                let (addresses, trouble) = known.insert(found).clone();
-                let own = own_address(&addresses, advertised.as_ref(), local_addr, source_towards);
-                drop(handle.ask(Request::OwnAddress(own), |_| Some(Ok(()))));
-                drop(handle.ask(Request::Discovered { addresses, trouble }, |_| Some(Ok(()))));
+/// Nobody waits for its thread: the resolver of the system can block for a long time.
+#[derive(Debug)]
+pub(crate) struct Resolver {
+    changes: Arc<Changes>,
+    /// Dropping this ends the thread.
+    _running: Sender<()>,
+}
+
+/// The latest answers, if the engine does not have them yet.
+#[derive(Debug, Default)]
+struct Changes {
+    requests: Mutex<Option<[Request; 2]>>,
+    /// Spares each turn the lock.
+    are_new: AtomicBool,
+}
+
+impl Resolver {
+    /// Starts the thread of a node that listens at `own`. `wake` is called when the answers have changed.
+    pub(crate) fn start(
+        node: &NodeId,
+        names: Vec<Address>,
+        own: SocketAddr,
+        advertised: Option<Address>,
+        wake: Arc<dyn Fn() + Send + Sync>,
+    ) -> io::Result<Resolver> {
+        let (changes, (_running, stopped)) = (Arc::<Changes>::default(), channel());
+        let resolver = Resolver { changes: changes.clone(), _running };
+        let follow = move || {
+            let mut known = None;
+            loop {
+                let found = resolve_all(&names, own, resolve, source_towards);
+                if known.as_ref() != Some(&found) {
+                    let (addresses, trouble) = known.insert(found).clone();
+                    let own = own_address(&addresses, advertised.as_ref(), own, source_towards);
+                    *lock(&changes.requests) =
+                        Some([Request::OwnAddress(own), Request::Discovered { addresses, trouble }]);
+                    changes.are_new.store(true, Ordering::Release);
+                    wake();
+                }
+                if stopped.recv_timeout(RESOLVE_INTERVAL) != Err(RecvTimeoutError::Timeout) {
+                    return;
+                }
             }
-            if wait(handle.within(RESOLVE_INTERVAL, handle.wait_end())).is_some() {
-                return;
-            }
-        }
-    };
-    thread.spawn(follow).map(drop).map_err(|source| StartError::io("start a thread", source))
+        };
+        thread::Builder::new().name(format!("dkv-{node}-dns")).spawn(follow).map(|_| resolver)
+    }
+
+    /// Returns the requests that tell the engine of new answers, once.
+    #[inline]
+    pub(crate) fn take(&self) -> Option<[Request; 2]> {
+        let Changes { requests, are_new } = &*self.changes;
+        (are_new.load(Ordering::Relaxed) && are_new.swap(false, Ordering::Acquire))
+            .then(|| lock(requests).take())?
+    }
 }
 
 /// Returns the addresses of the replicas, and why some may be missing. This node listens at `own`.

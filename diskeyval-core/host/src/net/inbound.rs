@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use diskeyval_proto::{Limits, Metrics, NodeId};
 
+use crate::clock::Clock;
+use crate::error::io_error_text;
 use crate::troubles::{Trouble, Troubles, is_interrupted_handshake, log_trouble};
-use crate::{Clock, io_error_text};
 
 /// Counters of inbound connections.
 #[derive(Debug)]

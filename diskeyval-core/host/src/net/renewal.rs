@@ -14,9 +14,9 @@ use diskeyval_proto::{
 use rustls::pki_types::CertificateDer;
 use xxhash_rust::xxh3::Xxh3;
 
+use crate::clock::since_1970;
+use crate::crypto::{no_tls, policy};
 use crate::disk::text_files::{read_pem, shown};
-use crate::driver::clock::since_1970;
-use crate::driver::start::{no_tls, policy};
 use crate::net::secret::Secrets;
 
 /// A warning is given when fewer days than these are left.
@@ -234,7 +234,7 @@ fn hash(tls: &Tls) -> u128 {
 }
 
 /// Returns the earliest expiry date for each name of a remote client. `shown` has the `peer_certificates` of each open session.
-pub fn client_certificates<'c>(
+pub(super) fn client_certificates<'c>(
     shown: impl IntoIterator<Item = Option<&'c [CertificateDer<'c>]>>,
 ) -> Vec<CertificateStatus> {
     diskeyval_proto::internal::client_certificates(shown, since_1970().as_secs())

@@ -28,7 +28,7 @@ pub(crate) fn with_repeated_names(nodes: &[Address]) -> Vec<Address> {
 /// that accepts a connection may not serve. So a client takes the address that it has not tried for the longest time, and a random
 /// one of those that it has never tried.
 #[derive(Debug)]
-pub struct Rotation {
+pub(super) struct Rotation {
     is_client: bool,
     /// The number of the last attempt at each address.
     tried: HashMap<SocketAddr, usize>,
@@ -38,13 +38,13 @@ pub struct Rotation {
 
 impl Rotation {
     /// Creates the order of a client or of a node.
-    pub fn new(is_client: bool) -> Rotation {
+    pub(super) fn new(is_client: bool) -> Rotation {
         Rotation { is_client, tried: HashMap::new(), attempts: 0, random: RandomState::new() }
     }
 
     /// Takes the next address, and returns it with its share of the time that is `left`, so that an address without an answer leaves
     /// time for the others. Returns `None` if the dial has failed.
-    pub fn next(
+    pub(super) fn next(
         &mut self,
         untried: &mut VecDeque<SocketAddr>,
         left: Duration,

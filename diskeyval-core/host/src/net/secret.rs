@@ -10,9 +10,9 @@ use diskeyval_proto::identity::Identity;
 use diskeyval_proto::{ConfigError, Secret, Tls};
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::StartError;
+use crate::crypto::seed;
 use crate::disk::text_files::{read_text, shown};
-use crate::driver::start::seed;
+use crate::error::StartError;
 
 const DIGITS: usize = 64;
 

@@ -8,8 +8,9 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread;
 use std::time::Duration;
 
+use crate::error::io_error_text;
+use crate::net::file_limit::{ConnectionKind, check_file_limit};
 use crate::sync::lock;
-use crate::{ConnectionKind, check_file_limit, io_error_text};
 
 /// A stream that another thread can shut down.
 pub(crate) trait Stream {

@@ -18,8 +18,11 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tracing::info;
 
 use crate::command::{self, Operate};
+use crate::error::StartError;
+use crate::log;
+use crate::net::inbound::AcceptErrors;
+use crate::ports::CONTROL_SOCKET;
 use crate::ports::connections::{Connection, Connections};
-use crate::{AcceptErrors, CONTROL_SOCKET, StartError, log};
 use caller::Caller;
 pub use socket::{ControlStream, connect};
 use socket::{Listener, Socket};

@@ -17,10 +17,13 @@ use std::time::Duration;
 
 use diskeyval_proto::{Config, Error, Instant, Metrics, NodeId, Refusal, Status};
 
-use crate::driver::start::listen;
+use crate::api::handle::wait;
+use crate::clock::Clock;
+use crate::error::StartError;
+use crate::net::inbound::AcceptErrors;
+use crate::net::sockets::{listen, resolve};
 use crate::ports::connections::{Connection, Connections};
 use crate::sync::lock;
-use crate::{AcceptErrors, Clock, StartError, resolve, wait};
 #[cfg(feature = "inspect")]
 pub(crate) use answers::ready;
 use answers::{Blocking, respond};

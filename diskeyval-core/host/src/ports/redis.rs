@@ -21,13 +21,16 @@ use diskeyval_proto::internal::{LimitsExt, RedisExt, millis};
 use diskeyval_proto::{Address, Batch, BatchResult, Config, Error, Position, Read, Redis, View, Watched};
 use diskeyval_redis::{SCRIPT_STACK, Server, Settings};
 
-use crate::driver::clock::since_1970;
-use crate::driver::start::listen;
+use crate::api::handle::Handle;
+use crate::clock::{Clock, since_1970};
+use crate::error::StartError;
+use crate::net::inbound::AcceptErrors;
+use crate::net::renewal::Renewal;
+use crate::net::sockets::{listen, resolve};
 use crate::sync::lock;
-use crate::{AcceptErrors, Clock, Handle, Renewal, StartError, resolve};
 #[cfg(feature = "inspect")]
 pub use diskeyval_redis::LocalRedis;
-pub(crate) use files::RedisFiles;
+use files::RedisFiles;
 use listener::Sockets;
 #[cfg(feature = "inspect")]
 pub use simulated::SimulatedRedis;

@@ -5,14 +5,15 @@ use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::{Error, Instant, Limits, Read, Request, Ticket, Versioned};
+use diskeyval_proto::{Error, Instant, Limits, Request, Ticket};
 
-use super::system::Ending;
 use super::timers::{Simulated, Timers};
-use super::{Signalled, System};
-use crate::api::handle::{DropWatch, reset_yields};
+use crate::api::handle::{DropWatch, Handle, Link, NodeInfo, Promise, reset_yields, shut_down};
 use crate::api::signals::EndedBy;
-use crate::{Answered, Handle, InboxMessage, Link, NodeInfo, Promise, TimeSource, shut_down};
+use crate::api::system::{Ending, LocalRead, Signalled, System};
+use crate::clock::TimeSource;
+use crate::driver::inbox::InboxMessage;
+use crate::driver::turns::Answered;
 
 /// The handle, the clock and the timers of one process.
 #[derive(Clone)]
@@ -49,9 +50,6 @@ pub enum Admission {
     /// The call ends at once, and has no effect.
     Fail(Error),
 }
-
-/// A read that a handle has answered without the driver: the key, the freshness that was asked for, and the result.
-pub type LocalRead = (Bytes, Read, Option<Versioned>);
 
 impl Context {
     /// Creates the context of a process. Its reads and writes take `budget` at most.
@@ -142,7 +140,7 @@ impl Context {
     /// Returns `true` if a task was woken since the last call, or if there are [new calls](Context::new_calls).
     pub fn needs_poll(&self) -> bool {
         let is_new = |message: &InboxMessage<_>| match message {
-            InboxMessage::Request { reply, .. } => crate::Promise::ticket(reply).is_none(),
+            InboxMessage::Request { reply, .. } => crate::api::handle::Promise::ticket(reply).is_none(),
             _ => false,
         };
         // Only tasks share the flag.
@@ -156,7 +154,9 @@ impl Context {
     pub fn new_calls(&self, mut admit: impl FnMut(&Request, &mut Duration, bool) -> Admission) -> Vec<Call> {
         let (mut calls, mut errors, mut stops_listening) = (Vec::new(), Vec::new(), false);
         let is_refused = |message: &mut InboxMessage<_>| match message {
-            InboxMessage::Request { request, budget, reply } if crate::Promise::ticket(reply).is_none() => {
+            InboxMessage::Request { request, budget, reply }
+                if crate::api::handle::Promise::ticket(reply).is_none() =>
+            {
                 let ticket = match admit(request, budget, reply.is_awaited()) {
                     Admission::Send(ticket) => ticket,
                     Admission::Fail(error) => {

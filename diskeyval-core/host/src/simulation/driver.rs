@@ -14,10 +14,10 @@ use diskeyval_proto::{
 };
 
 use super::Context;
-use crate::driver::turns::Witness;
-use crate::{
-    Adapter, Answered, Driven, Inbox, InboxMessage, Link, NodeInfo, NodeState, Promise, StopReason, Turns,
-};
+use crate::api::handle::{Link, NodeInfo, Promise};
+use crate::driver::inbox::{Inbox, InboxMessage};
+use crate::driver::node_state::{NodeState, StopReason};
+use crate::driver::turns::{Adapter, Answered, Driven, Turns, Witness};
 
 /// Runs an engine as an adapter does. It can be copied and hashed as long as no task uses its handle.
 pub struct Driver {
@@ -119,7 +119,11 @@ impl Driver {
         may_read_locally: bool,
     ) -> Asked {
         let handle = self.context.handle().with_timeout(budget);
-        let send = if may_read_locally { crate::Handle::ask } else { crate::Handle::ask_driver };
+        let send = if may_read_locally {
+            crate::api::handle::Handle::ask
+        } else {
+            crate::api::handle::Handle::ask_driver
+        };
         let mut pending = send(&handle, request.clone(), |answer| Some(Ok(answer)));
         if let Some(answer) = pending.try_take() {
             self.context.local_reads();
@@ -172,6 +176,12 @@ impl Driver {
     }
 }
 
+impl Hash for Turns<Promise> {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.hash_with(state, Promise::ticket);
+    }
+}
+
 impl Clone for Driver {
     fn clone(&self) -> Driver {
         let (about, limits, budget) = &*self.options;
@@ -193,7 +203,7 @@ impl Clone for Driver {
             false
         });
         Driver {
-            turns: self.turns.copy(context.clock()),
+            turns: self.turns.copy(context.clock(), Promise::copy),
             context,
             options: self.options.clone(),
             waiting: self.waiting.clone(),
@@ -270,7 +280,7 @@ impl Adapter for Buffers<'_> {
         Certificates { own, ca: Vec::new(), peers: Vec::new() }
     }
 
-    fn loopback(&self) -> Option<&crate::Loopback> {
+    fn loopback(&self) -> Option<&crate::net::loopback::Loopback> {
         None
     }
 

@@ -5,7 +5,8 @@ use diskeyval_proto::text::escape;
 use diskeyval_proto::{Error, Read, Scan};
 
 use super::Rare;
-use crate::{Handle, Link, Notice};
+use crate::api::handle::{Handle, Link};
+use crate::api::notice::Notice;
 
 impl Link {
     fn draw(&self, rare: Rare) -> Option<usize> {

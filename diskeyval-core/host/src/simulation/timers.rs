@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use diskeyval_proto::Instant;
 
+use crate::api::handle::{Runtime, Sleep};
+use crate::clock::TimeSource;
 use crate::sync::lock;
-use crate::{Runtime, Sleep, TimeSource};
 
 /// Clock and timers of a process.
 pub(super) struct Simulated {

@@ -17,6 +17,7 @@ mod tls;
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::net::SocketAddr;
 use core::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -476,6 +477,7 @@ impl Config {
             version: ProgramVersion::default(),
             highest_protocol: None,
             applies_later: false,
+            listener: None,
         })
     }
 
@@ -552,6 +554,9 @@ pub struct Settings {
     pub(crate) highest_protocol: Option<u16>,
     /// The driver begins a turn whenever one is due, so a turn can leave committed entries to the next.
     pub(crate) applies_later: bool,
+    /// Where a real node listens, and its option `advertise`. The engine only keeps them for the host, which resolves the names of
+    /// discovery for each engine that has them.
+    pub(crate) listener: Option<(SocketAddr, Option<Address>)>,
 }
 
 impl Settings {

@@ -6,8 +6,9 @@ use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{Answer, Request, Tls};
 
 use super::{Handle, Link, Pending, Promise, lock};
+use crate::driver::inbox::InboxMessage;
+use crate::net::renewal::{Renewal, RenewalError};
 use crate::troubles::Trouble;
-use crate::{InboxMessage, Renewal, RenewalError};
 
 impl Handle {
     /// Uses these certificates from now on. The answer arrives when all connections use them.
@@ -26,11 +27,8 @@ impl Handle {
     /// There are no files, or they cannot be used.
     pub fn reload(&self) -> Result<Option<Pending<()>>, RenewalError> {
         let renewed = self.link.renew(self.budget, Renewal::reload);
-        let Some(files) = self.link.inbox.redis_files.get().filter(|files| files.has_files()) else {
-            return renewed;
-        };
-        files.reload()?;
-        if matches!(renewed, Err(RenewalError::NoFiles)) { Ok(None) } else { renewed }
+        let port_has_files = self.link.inbox.redis_files.get().map_or(Ok(false), |files| files.reload())?;
+        if port_has_files && matches!(renewed, Err(RenewalError::NoFiles)) { Ok(None) } else { renewed }
     }
 }
 

@@ -16,8 +16,8 @@ use diskeyval_proto::{Answer, Error, KeyRange, Position, Read, Request, Update, 
 use event_listener::Event;
 
 use super::{Handle, Link, Promise, lock};
-use crate::InboxMessage;
 use crate::api::lock_queue::QUEUES;
+use crate::driver::inbox::InboxMessage;
 
 /// The largest number of keys that have a request of their own.
 const MAX_SEPARATE: usize = 256;

@@ -10,8 +10,8 @@ use diskeyval_proto::{
 };
 
 use super::{Handle, Pending, answered};
+use crate::api::results::{Added, Commit, Deleted, Swap};
 use crate::api::typed::wrong_type;
-use crate::{Added, Commit, Deleted, Swap};
 
 type Batched = Result<BatchResult, Error>;
 type Found = Result<Option<Versioned>, Error>;

@@ -9,8 +9,7 @@ use diskeyval_proto::{Error, Expect, Expiry, LeaseId, Op, OpResult, Refusal, Req
 
 use super::key_watches::KeyWatch;
 use super::{Handle, Pending, Transaction, answered};
-use crate::LockPlace;
-use crate::api::lock_queue::queue_prefix;
+use crate::api::lock_queue::{LockPlace, queue_prefix};
 
 /// A lease. The node renews it until this value is dropped.
 #[derive(Debug)]

@@ -14,11 +14,13 @@ use diskeyval_proto::{Doubt, Error, Instant, IntoBytes, Read, Refusal};
 use super::key_watches::KeyWatch;
 use super::predecessor::Search;
 use super::{Handle, Lease, Lock};
-use crate::LockPlace;
-use crate::command::Awaited;
+use crate::api::lock_queue::LockPlace;
 
 /// The interval at which to check whether the caller of a command has disconnected. The check needs no request.
-pub(super) const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A function that returns whether the caller of a command still waits for the answer.
+pub type Awaited<'a> = &'a (dyn Fn() -> bool + Sync);
 
 /// How often a process that has lost its lease queues again. Reaching this limit means that the time to live is too short.
 const MAX_REQUEUES: u32 = 100;

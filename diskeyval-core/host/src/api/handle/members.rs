@@ -9,7 +9,8 @@ use diskeyval_proto::{
 };
 
 use super::{Handle, Pending, answered};
-use crate::{NodeState, log};
+use crate::driver::node_state::NodeState;
+use crate::log;
 
 /// The time limit for a change of the members or the leader, or a recovery: a node may have to receive or write a large state.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);

@@ -19,8 +19,8 @@ use serde::de::DeserializeOwned;
 
 use super::pending::mismatched_answer;
 use super::{Handle, Promise, answered, lock};
-use crate::api::typed::Decoder;
-use crate::{Encoding, InboxMessage};
+use crate::api::typed::{Decoder, Encoding};
+use crate::driver::inbox::InboxMessage;
 use freshness::Freshness;
 pub(super) use freshness::LatestRevision;
 pub use view::MirrorView;

@@ -13,8 +13,11 @@ use std::task::{Context, Poll, Waker};
 
 use diskeyval_proto::{Answer, Doubt, Error, Refusal, Ticket};
 
+use crate::disk::worker::wake_task;
+use crate::driver::dropped_writes::DroppedWrites;
+use crate::driver::inbox::Requester;
+use crate::log;
 use crate::sync::lock;
-use crate::{DroppedWrites, Requester, log, wake_task};
 
 /// Extracts the result of a request from an answer; `None` if the two do not match, which only a bug can cause.
 pub type ReadAnswer<T> = fn(Answer) -> Option<Result<T, Error>>;

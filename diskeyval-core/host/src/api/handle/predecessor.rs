@@ -11,7 +11,7 @@ use diskeyval_proto::internal::{KeyRangeExt, Mutant, ViewExt, is};
 use diskeyval_proto::{Error, KeyRange, Position, Read, Request, Scan};
 
 use super::{Handle, answered};
-use crate::LockPlace;
+use crate::api::lock_queue::LockPlace;
 
 /// The number of lease ids in the first range, and the number of keys that are read without splitting their range.
 const SMALL_RANGE: u64 = 16;

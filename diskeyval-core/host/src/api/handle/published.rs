@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard};
 
 use event_listener::{Event, EventListener};
 
-use crate::NodeState;
+use crate::driver::node_state::NodeState;
 use crate::sync::lock;
 
 /// The published state.

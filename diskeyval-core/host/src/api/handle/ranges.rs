@@ -9,8 +9,8 @@ use diskeyval_proto::{
 };
 
 use super::{Handle, Pending, Watcher, answered};
-use crate::driver::clock::since_1970;
-use crate::{Watch, WatchState};
+use crate::api::watch::{Watch, WatchState};
+use crate::clock::since_1970;
 
 impl Handle {
     /// Returns all keys and values as this node has applied them.
@@ -93,7 +93,7 @@ impl Handle {
     }
 
     /// A command counts its backup only when the file is saved.
-    pub(super) fn uncounted_backup(&self, read: Read) -> Pending<BackupStream> {
+    pub(crate) fn uncounted_backup(&self, read: Read) -> Pending<BackupStream> {
         self.ask(Request::Backup { read }, answered!(Backup))
     }
 

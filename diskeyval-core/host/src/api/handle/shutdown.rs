@@ -21,7 +21,7 @@ use crate::sync::lock;
 
 /// Asks a node or client to stop, once its program has had time to release its locks. Does not wait for the end.
 pub async fn shut_down(link: Arc<Link>) {
-    let patience = link.handover.get().copied().unwrap_or(HANDOVER_LIMIT) / 4;
+    let patience = link.inbox.handover.get().copied().unwrap_or(HANDOVER_LIMIT) / 4;
     let (handle, held) = (Handle::new(link.clone(), patience), &link.held_leases);
     held.recall();
     // The node itself holds the locks of the command `lock`, until its end.
@@ -43,14 +43,17 @@ pub async fn shut_down(link: Arc<Link>) {
     link.stop();
 }
 
-/// Asks a node or client to stop because its program says so. That releases all locks, also during a [`shut_down`].
-pub fn release_and_stop(handle: &Handle) {
-    let held = &handle.link.held_leases;
-    if held.are_recalled() {
-        for number in held.spared() {
-            drop(handle.end_lease(number));
-            held.remove(number);
+impl Handle {
+    /// Asks this node or client to stop, and does not wait for its end. That releases all its locks, also those that a signal has left
+    /// to the program. So first stop the work that they protect.
+    pub fn release_and_stop(&self) {
+        let held = &self.link.held_leases;
+        if held.are_recalled() {
+            for number in held.spared() {
+                drop(self.end_lease(number));
+                held.remove(number);
+            }
         }
+        self.link.stop();
     }
-    handle.link.stop();
 }

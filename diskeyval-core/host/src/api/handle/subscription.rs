@@ -7,7 +7,8 @@ use std::task::{Context, Poll, Waker};
 use diskeyval_proto::{Event, Limits, Metrics};
 
 use super::{Handle, Link, lock};
-use crate::{Backlog, Notice, TooManyWatchers, fit_backlog, wake_task};
+use crate::api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
+use crate::disk::worker::wake_task;
 
 /// All subscribers of a node.
 #[derive(Debug)]
@@ -135,7 +136,8 @@ impl Drop for Subscription {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Blocking, NodeInfo, StopReason};
+    use crate::api::handle::{Blocking, NodeInfo};
+    use crate::driver::node_state::StopReason;
     use diskeyval_proto::Limits;
 
     /// An executor that has ended drops the task instead of running it, together with what the task waits for.

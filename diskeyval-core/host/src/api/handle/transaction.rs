@@ -22,7 +22,8 @@ use serde::de::DeserializeOwned;
 
 use super::Handle;
 use super::keys::with_lease;
-use crate::{Commit, Encoding, Swap};
+use crate::api::results::{Commit, Swap};
+use crate::api::typed::Encoding;
 pub(super) use queues::TransactionQueues;
 use queues::{Failure, Places, Turn};
 use state::{Reader, State};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use diskeyval_proto::{Error, Position, Watched};
 
 use super::{Handle, Pending, Sleep, answered};
-use crate::{WatchEvent, WatchState};
+use crate::api::watch::{WatchEvent, WatchState};
 
 /// How long one request to the node waits for an update.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(10);

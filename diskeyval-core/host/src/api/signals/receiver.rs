@@ -11,8 +11,9 @@ use std::time::Duration;
 use event_listener::Event;
 use tracing::warn;
 
+use crate::api::handle::{Runtime, within};
+use crate::log;
 use crate::sync::lock;
-use crate::{Runtime, log, within};
 
 /// How long a signal is kept for the next wait. Docker kills a process after 10 s.
 const KEPT_FOR: Duration = Duration::from_secs(5);

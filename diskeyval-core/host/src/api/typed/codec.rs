@@ -13,7 +13,8 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::{Decoder, Encoding};
-use crate::{Handle, Swap, Transaction};
+use crate::api::handle::{Handle, Transaction};
+use crate::api::results::Swap;
 
 /// The encoding of a typed handle and its clones.
 pub struct Codec<T> {

@@ -7,10 +7,10 @@ use diskeyval_proto::internal::{StatusExt, ViewExt};
 use diskeyval_proto::{Error, Expect, Refusal};
 
 use super::{Fate, Step, Undo};
+use crate::clock::since_1970;
 use crate::command::safety_copy::{Page, Reader};
 use crate::command::text;
-use crate::driver::clock::since_1970;
-use crate::io_error_text;
+use crate::error::io_error_text;
 
 /// Values are written once so many bytes of them are in memory.
 const MAX_BYTES: usize = 4 << 20;

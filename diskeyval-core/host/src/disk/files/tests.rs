@@ -6,7 +6,7 @@ use std::thread;
 use tempfile::TempDir;
 
 use super::*;
-use crate::StartError;
+use crate::error::StartError;
 
 const SEGMENT: FileName = FileName::Segment(1);
 

@@ -153,7 +153,7 @@ impl OpenDirectory {
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use super::*;
-    use crate::StartError;
+    use crate::error::StartError;
 
     #[test]
     fn an_error_explains_that_a_directory_cannot_be_synced() {

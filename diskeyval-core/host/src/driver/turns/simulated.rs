@@ -2,12 +2,18 @@
 
 use std::hash::{Hash, Hasher};
 
-use super::{Driven, Tickets, Turns};
-use crate::{DroppedWrites, EventLog, ExpiryWarnings, Promise, Recorders, TimeSource};
+use diskeyval_proto::Ticket;
 
-impl Turns<Promise> {
+use super::{Driven, Tickets, Turns};
+use crate::clock::TimeSource;
+use crate::driver::dropped_writes::DroppedWrites;
+use crate::driver::event_log::EventLog;
+use crate::driver::recorders::Recorders;
+use crate::net::renewal::ExpiryWarnings;
+
+impl<R> Turns<R> {
     /// Takes the time from a simulation, and nothing from the machine.
-    pub(crate) fn simulated(self, time: TimeSource) -> Turns<Promise> {
+    pub(crate) fn simulated(self, time: TimeSource) -> Turns<R> {
         Turns { time, memory: None, ..self }
     }
 
@@ -20,10 +26,10 @@ impl Turns<Promise> {
     }
 
     /// Returns a copy between two turns, with its own clock. It remembers nothing that only goes to a log.
-    pub(crate) fn copy(&self, time: TimeSource) -> Turns<Promise> {
+    pub(crate) fn copy(&self, time: TimeSource, copy_reply: fn(&R) -> R) -> Turns<R> {
         let waiting = self.tickets.waiting.iter();
-        let waiting =
-            waiting.map(|(ticket, one)| (*ticket, super::Outstanding { reply: one.reply.copy(), ..*one }));
+        let waiting = waiting
+            .map(|(ticket, one)| (*ticket, super::Outstanding { reply: copy_reply(&one.reply), ..*one }));
         Turns {
             node: self.node.clone(),
             engine: match &self.engine {
@@ -43,22 +49,20 @@ impl Turns<Promise> {
             expiry_warnings: ExpiryWarnings::default(),
             recorders: Recorders::none(self.node.clone()),
             memory: None,
-            volume: None,
+            resolver: None,
             directory: self.directory.clone(),
             secrets: self.secrets.clone(),
             ..*self
         }
     }
-}
 
-/// Measurements decide nothing, and are left out.
-impl Hash for Turns<Promise> {
-    fn hash<H: Hasher>(&self, state: &mut H) {
+    /// Hashes all but the measurements, which decide nothing.
+    pub(crate) fn hash_with<H: Hasher>(&self, state: &mut H, ticket_of: fn(&R) -> Option<Ticket>) {
         match &self.engine {
             Driven::Node(engine) => engine.hash(state),
             Driven::Client(engine) => engine.hash(state),
         }
-        let waiting = self.tickets.waiting.iter().map(|(ticket, one)| (*ticket, one.reply.ticket()));
+        let waiting = self.tickets.waiting.iter().map(|(ticket, one)| (*ticket, ticket_of(&one.reply)));
         let mut waiting: Vec<_> = waiting.collect();
         waiting.sort_unstable();
         (self.opening, self.stop_by, self.resume_at, self.tickets.last, waiting).hash(state);

@@ -27,8 +27,8 @@ use crate::command::{
     Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Held, Operate, Piece, Stream, answer_line, error_reply,
     lock_busy_reply, lock_lost_reply, read_command, text, wait_for_start,
 };
+use crate::net::file_limit::{ConnectionKind, check_file_limit};
 use crate::ports::connections::Connection;
-use crate::{ConnectionKind, check_file_limit};
 
 /// The interval at which to check whether a lock is about to be lost.
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -9,7 +9,7 @@ use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::new_secret;
+use crate::net::secret::new_secret;
 
 /// A connection of the control socket.
 #[cfg_attr(unix, expect(unreachable_pub, reason = "there it is only tested"))]

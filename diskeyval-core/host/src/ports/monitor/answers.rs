@@ -45,7 +45,7 @@ impl<N: Observe> Monitored for Blocking<N> {
     }
 }
 
-impl Monitored for crate::Handle {
+impl Monitored for crate::api::handle::Handle {
     async fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
         self.wait_serving(timeout).await
     }
@@ -65,7 +65,7 @@ impl Monitored for crate::Handle {
 
 /// Answers `/ready` for the simulator.
 #[cfg(feature = "inspect")]
-pub(crate) async fn ready(node: &crate::Handle) -> Result<(), String> {
+pub(crate) async fn ready(node: &crate::api::handle::Handle) -> Result<(), String> {
     let answer = respond(Target::Ready, Some(node)).await;
     if answer.status == http::OK { Ok(()) } else { Err(answer.body) }
 }

@@ -15,9 +15,9 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{RootCertStore, ServerConfig, SupportedProtocolVersion};
 
-use crate::disk::text_files::shown;
-use crate::driver::clock::since_1970;
-use crate::{log, read_pem, read_text};
+use crate::clock::since_1970;
+use crate::disk::text_files::{read_pem, read_text, shown};
+use crate::log;
 
 /// What the port uses for its clients.
 pub(super) struct Credentials {

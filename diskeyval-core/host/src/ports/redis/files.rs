@@ -9,14 +9,16 @@ use diskeyval_proto::{CertificateStatus, ConfigError, Event, Redis};
 
 use super::credentials::{Loaded, Texts};
 use super::wakeup::Wakeup;
+use crate::driver::inbox::PortFiles;
+use crate::log;
+use crate::net::renewal::{ExpiryWarnings, RenewalError};
 use crate::sync::lock;
-use crate::{ExpiryWarnings, RenewalError, log};
 
 /// How often the files are read. A change counts when two reads in a row have found it, since files are replaced one after the other.
 const READ_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Where the passwords and certificates of a port come from.
-pub(crate) struct RedisFiles {
+pub(super) struct RedisFiles {
     redis: Redis,
     state: Mutex<State>,
     wakeup: Weak<Wakeup>,
@@ -56,17 +58,8 @@ impl RedisFiles {
     }
 
     /// Returns `true` if the port has a file of passwords or certificates.
-    pub(crate) fn has_files(&self) -> bool {
+    pub(super) fn has_files(&self) -> bool {
         lock(&self.state).texts.has_files()
-    }
-
-    /// Reads the files again. May block. Later requests are checked against the content of all that can be used.
-    pub(crate) fn reload(&self) -> Result<(), ConfigError> {
-        let texts = Texts::read(&self.redis);
-        let mut state = lock(&self.state);
-        state.errors.clear();
-        self.load(&mut state, texts);
-        state.errors.first().cloned().map_or(Ok(()), Err)
     }
 
     /// Uses the content of the files, and logs the errors that are new.
@@ -77,24 +70,6 @@ impl RedisFiles {
         }
         (state.texts, state.errors) = (texts, errors);
         self.publish(state);
-    }
-
-    /// Switches to the new certificates of the node.
-    pub(crate) fn renew(&self, node: &Policy) {
-        let mut state = lock(&self.state);
-        state.loaded.renew(node);
-        self.publish(&state);
-    }
-
-    /// Describes the files that cannot be used.
-    pub(crate) fn problem(&self) -> Option<String> {
-        let errors = lock(&self.state).errors.clone();
-        let texts = Vec::from_iter(errors.into_iter().map(|error| RenewalError::from(error).to_string()));
-        (!texts.is_empty()).then(|| format!("{}, but a restart would fail", texts.join("; ")))
-    }
-
-    pub(crate) fn certificates(&self) -> Vec<CertificateStatus> {
-        lock(&self.state).loaded.certificates()
     }
 
     /// Loads the files whenever they change, and warns before certificates expire, until the sender is dropped.
@@ -120,5 +95,35 @@ impl RedisFiles {
                 self.load(&mut state, texts);
             }
         }
+    }
+}
+
+impl PortFiles for RedisFiles {
+    /// Later requests are checked against the content of all that can be used.
+    fn reload(&self) -> Result<bool, ConfigError> {
+        if !self.has_files() {
+            return Ok(false);
+        }
+        let texts = Texts::read(&self.redis);
+        let mut state = lock(&self.state);
+        state.errors.clear();
+        self.load(&mut state, texts);
+        state.errors.first().cloned().map_or(Ok(true), Err)
+    }
+
+    fn renew(&self, node: &Policy) {
+        let mut state = lock(&self.state);
+        state.loaded.renew(node);
+        self.publish(&state);
+    }
+
+    fn problem(&self) -> Option<String> {
+        let errors = lock(&self.state).errors.clone();
+        let texts = Vec::from_iter(errors.into_iter().map(|error| RenewalError::from(error).to_string()));
+        (!texts.is_empty()).then(|| format!("{}, but a restart would fail", texts.join("; ")))
+    }
+
+    fn certificates(&self) -> Vec<CertificateStatus> {
+        lock(&self.state).loaded.certificates()
     }
 }

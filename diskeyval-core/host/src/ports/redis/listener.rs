@@ -26,10 +26,13 @@ use super::node::{Pending, Requests};
 use super::stream::Stream;
 use super::wait::PortWait;
 use super::wakeup::Wakeup;
-use crate::driver::clock::since_1970;
+use crate::clock::{Clock, since_1970};
+use crate::error::io_error_text;
+use crate::log;
+use crate::net::file_limit::{ConnectionKind, check_file_limit};
+use crate::net::inbound::AcceptErrors;
 use crate::sync::lock;
 use crate::troubles::{Trouble, Troubles};
-use crate::{AcceptErrors, Clock, ConnectionKind, check_file_limit, io_error_text, log};
 
 /// Both listeners have this token.
 const LISTENER: Token = Token(0);
@@ -180,7 +183,7 @@ fn report_early_end(troubles: &Troubles, serve: impl FnOnce() -> io::Result<()>)
     let why = match catch_unwind(AssertUnwindSafe(serve)) {
         Ok(Ok(())) => return,
         Ok(Err(error)) => io_error_text(&error),
-        Err(panic) => format!("this program has a bug: {}", crate::panic_message(&*panic)),
+        Err(panic) => format!("this program has a bug: {}", crate::disk::worker::panic_message(&*panic)),
     };
     warn!(target: log::REDIS, "Redis clients are not served any more: {why}");
     troubles.set(

@@ -8,7 +8,7 @@ use diskeyval_proto::Instant;
 use diskeyval_redis::{ClientId, Clock, Endpoints, RequestId, Server, Settings};
 
 use super::node::{Pending, Requests};
-use crate::{Handle, Sleep};
+use crate::api::handle::{Handle, Sleep};
 
 /// The time limit of a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);

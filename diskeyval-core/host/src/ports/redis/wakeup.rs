@@ -7,8 +7,9 @@ use std::task::Wake;
 use tracing::warn;
 
 use super::credentials::Credentials;
+use crate::error::io_error_text;
+use crate::log;
 use crate::sync::lock;
-use crate::{io_error_text, log};
 
 /// Wakes the thread when the node has answered, when there are other credentials, or when it is to end.
 pub(super) struct Wakeup {

@@ -20,6 +20,11 @@ use crate::store::{Opening, Origin};
 use crate::types::{CloseReason, ClusterId, Damage, Fault, Incarnation, Refusal, StorageFault, StorageKind};
 
 impl Engine {
+    /// Returns the settings of a node with discovery.
+    pub(crate) fn replica_settings(&self) -> Option<&crate::Settings> {
+        self.autopilot.settings.as_deref()
+    }
+
     /// Stops taking part in the cluster. The cluster id comes from the superblock.
     pub(super) fn enter_damaged_state(
         &mut self,

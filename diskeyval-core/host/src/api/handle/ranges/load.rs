@@ -15,7 +15,9 @@ use diskeyval_proto::internal::{TTLS, ViewExt};
 use diskeyval_proto::{Doubt, Error, KeyRange, Refusal, View};
 use tracing::{info, warn};
 
-use crate::{Commit, Handle, Pending, log};
+use crate::api::handle::{Handle, Pending};
+use crate::api::results::Commit;
+use crate::log;
 
 /// The largest number of writes in a round.
 const MAX_WRITES: usize = 1024;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use diskeyval_proto::{Error, Expiry, Op, Read, Refusal};
 
 use super::*;
-use crate::{LockPlace, QueuePosition};
+use crate::api::lock_queue::{LockPlace, QueuePosition};
 
 const TTL: Duration = Duration::from_secs(3600);
 

@@ -23,8 +23,9 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::Accesses;
 use super::pauses::Run;
 use super::state::State;
+use crate::api::handle::Handle;
+use crate::disk::worker::wake_task;
 use crate::sync::lock;
-use crate::{Handle, wake_task};
 
 /// So many keys without a caller are remembered at least.
 const IDLE_KEYS: usize = 256;

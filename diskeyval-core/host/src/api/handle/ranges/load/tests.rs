@@ -12,7 +12,8 @@ use diskeyval_proto::testkit::id;
 use diskeyval_proto::{Answer, Expiry, Limits, Op, OpResult, Outcome, Request};
 
 use super::*;
-use crate::{Link, NodeInfo, Runtime, Sleep, TimeSource};
+use crate::api::handle::{Link, NodeInfo, Runtime, Sleep};
+use crate::clock::TimeSource;
 
 const SECOND: Duration = Duration::from_secs(1);
 const OVERLOADED: Error = Error::Refused(Refusal::Overloaded { limit: "maxWrites" });

@@ -1,18 +1,19 @@
-//! The disk thread with simulated files.
+//! The disk thread of the host, with simulated files and a real poll.
 
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender};
+use std::time::Duration;
 
-use diskeyval_core::{DiskDone, DiskError, FileName};
+use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, Input, NodeId, OpId};
+use diskeyval_host::{DiskBackend, DiskReport, DiskThread};
 use diskeyval_sim::conformance::disk::{self, Disk as _, Scripted};
-use mio::{Events, Poll, Token};
-
-use super::*;
+use mio::{Events, Poll, Token, Waker};
 
 /// A time that is never reached.
 const AGES: Duration = Duration::from_secs(60);
 
 struct Mio {
-    disk: Disk,
+    disk: DiskThread,
     poll: Poll,
 }
 
@@ -38,8 +39,9 @@ impl Mio {
 impl disk::Disk for Mio {
     fn start(node: NodeId, performer: impl DiskBackend) -> Mio {
         let poll = Poll::new().expect("a poll");
-        let waker = Arc::new(Waker::new(poll.registry(), Token(0)).expect("a waker"));
-        Mio { disk: Disk::start(&node, performer, waker).expect("a thread"), poll }
+        let waker = Waker::new(poll.registry(), Token(0)).expect("a waker");
+        let wake = Arc::new(move || waker.wake().expect("woken"));
+        Mio { disk: DiskThread::start(&node, performer, wake).expect("a thread"), poll }
     }
 
     fn order(&mut self, batch: Vec<(OpId, DiskOp)>) {
@@ -57,9 +59,7 @@ impl disk::Disk for Mio {
     }
 
     fn finish(mut self, span: Duration) -> Option<Vec<DiskReport>> {
-        self.disk.close();
-        let shared = self.disk.shared.clone();
-        self.disk.finish(span).then(|| mem::take(&mut lock(&shared.reports).waiting))
+        self.disk.finish(span).then(|| self.taken())
     }
 }
 

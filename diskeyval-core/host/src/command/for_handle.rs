@@ -1,73 +1,23 @@
-//! Implements the traits of the control socket, the monitor and the Redis port for a handle. The first two call from threads that
-//! may block.
+//! Carries out commands at a handle. They come from threads that may block.
 
-use std::future::Future;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{JournalPage, JournalScope, StatusExt};
+use diskeyval_proto::internal::StatusExt;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
     BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
-    Outcome, Page, Peer, Position, Read, Request, Scan, Status, Versioned, View, Watched,
+    Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
 };
 
-use super::locks::CALLER_POLL_INTERVAL;
-use super::{Handle, Lock, Pending, answered, lock, shut_down, wait};
-use crate::command::{Awaited, COMMAND_GRACE, Held, Operate, caller_has_left, not_for_clients};
-use crate::{Observe, RenewalError, ServeRedis};
-
-/// The time limit of one request for updates.
-const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
+use super::expiry::COMMAND_GRACE;
+use super::operate::{Held, Operate, caller_has_left, not_for_clients};
+use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, Pending, shut_down, wait};
+use crate::net::renewal::RenewalError;
+use crate::sync::lock;
 
 /// The shortest time to live of a lock that `lock` takes. A caller that does not want to wait must not lose the lock at the first delay.
 const MIN_LOCK_TTL: Duration = Duration::from_secs(2);
-
-impl<N: AsRef<Handle>> ServeRedis for N {
-    fn submit_view(&self, read: Read) -> impl Future<Output = Result<View, Error>> + Send + 'static {
-        self.as_ref().unmeasured().view_with(read)
-    }
-
-    fn submit_batch(
-        &self,
-        batch: Batch,
-    ) -> impl Future<Output = Result<BatchResult, Error>> + Send + 'static {
-        self.as_ref().unmeasured().batch(batch)
-    }
-
-    fn submit_watch(&self, after: Position) -> impl Future<Output = Result<Watched, Error>> + Send + 'static {
-        self.as_ref().with_timeout(WATCH_TIMEOUT).watched(KeyRange::all(), after)
-    }
-
-    fn redis_handle(&self) -> Option<&Handle> {
-        Some(self.as_ref())
-    }
-}
-
-impl Handle {
-    /// Waits for the next page of the journal, or ends the journal.
-    pub(crate) fn journal(&self, scope: Option<JournalScope>) -> Pending<Box<JournalPage>> {
-        self.with_timeout(WATCH_TIMEOUT).ask(Request::Journal(scope), answered!(Journal))
-    }
-}
-
-impl<N: AsRef<Handle>> Observe for N {
-    fn ready(&self) -> bool {
-        self.as_ref().ready()
-    }
-
-    fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
-        wait(self.as_ref().wait_serving(timeout))
-    }
-
-    fn metrics(&self) -> Metrics {
-        self.as_ref().metrics()
-    }
-
-    fn status_within(&self, timeout: Duration) -> Option<Result<Status, Error>> {
-        wait(self.as_ref().within(timeout, self.as_ref().status()))
-    }
-}
 
 impl Held for Lock {
     fn token(&self) -> u64 {
@@ -136,7 +86,7 @@ impl<N: AsRef<Handle>> Operate for N {
         let end = Some(handle.now() + ttl);
         let held = wait(handle.wait_for_lock(name, ttl.max(MIN_LOCK_TTL), end, is_caller_waiting))?;
         let token = held.as_ref().map(Lock::token);
-        held.into_iter().for_each(|held| drop(lock(&handle.link.locks).insert(name.to_vec(), held)));
+        held.into_iter().for_each(|held| drop(lock(&handle.link().locks).insert(name.to_vec(), held)));
         Ok(token)
     }
 
@@ -153,7 +103,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn unlock(&self, name: &[u8]) -> Result<Option<u64>, Error> {
-        let Some(held) = lock(&self.as_ref().link.locks).remove(name) else { return Ok(None) };
+        let Some(held) = lock(&self.as_ref().link().locks).remove(name) else { return Ok(None) };
         let token = held.token();
         wait(held.unlock()).map(|()| Some(token))
     }
@@ -187,7 +137,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn note_backup(&self) {
-        self.as_ref().link.inbox.count_backup();
+        self.as_ref().link().inbox.count_backup();
     }
 
     fn record(&self) -> Option<FlightRecording> {
@@ -195,7 +145,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn peers(&self) -> Vec<Peer> {
-        self.as_ref().link.about.peers.clone()
+        self.as_ref().link().about.peers.clone()
     }
 
     fn members(&self) -> Result<Vec<MemberStatus>, Error> {
@@ -210,7 +160,7 @@ impl<N: AsRef<Handle>> Operate for N {
         let mut status = wait(self.as_ref().status())?;
         status
             .callers_mut()
-            .extend(self.as_ref().link.redis_callers.get().into_iter().flat_map(|list| list()));
+            .extend(self.as_ref().link().redis_callers.get().into_iter().flat_map(|list| list()));
         Ok(status)
     }
 
@@ -265,12 +215,12 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn is_stopping(&self) -> bool {
-        let link = &self.as_ref().link;
+        let link = self.as_ref().link();
         link.inbox.is_stopping() || link.held_leases.are_recalled()
     }
 
     fn quit(&self) {
-        let link = &self.as_ref().link;
+        let link = self.as_ref().link();
         // The locks of `lock NAME` belong to the commands, which end here.
         drop(std::mem::take(&mut *lock(&link.locks)));
         wait(shut_down(link.clone()));

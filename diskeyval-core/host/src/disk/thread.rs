@@ -8,24 +8,20 @@
 //! Operations are performed and reported in order. What each one does, and what a failure means, is defined
 //! in the core.
 
-#[cfg(test)]
-mod tests;
-
 use std::io;
 use std::mem;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use diskeyval_core::{DiskOp, Input, NodeId, OpId};
-use diskeyval_host::{DiskBackend, DiskReport, DiskWorker};
-use mio::Waker;
-use tracing::error;
+use diskeyval_proto::{DiskOp, Input, NodeId, OpId};
 
+use super::files::DiskBackend;
+use super::worker::{DiskReport, DiskWorker};
 use crate::sync::lock;
 
-/// The driver's side.
-pub(crate) struct Disk {
+/// The driver's side. Dropping it before [`finish`](DiskThread::finish) discards the operations that have not begun.
+pub struct DiskThread {
     shared: Arc<Shared>,
     /// The operations of this turn.
     turn: Vec<Order>,
@@ -41,7 +37,7 @@ struct Shared {
     ordered: Condvar,
     reports: Mutex<Reports>,
     ended: Condvar,
-    waker: Arc<Waker>,
+    wake: Arc<dyn Fn() + Send + Sync>,
 }
 
 #[derive(Default)]
@@ -59,29 +55,36 @@ struct Reports {
     ended: bool,
 }
 
-impl Disk {
-    /// Starts the thread.
-    pub(crate) fn start(node: &NodeId, performer: impl DiskBackend, waker: Arc<Waker>) -> io::Result<Disk> {
+impl DiskThread {
+    /// Starts the thread. `wake` ends the wait of the driver.
+    ///
+    /// # Errors
+    /// The operating system cannot create a thread.
+    pub fn start(
+        node: &NodeId,
+        backend: impl DiskBackend,
+        wake: Arc<dyn Fn() + Send + Sync>,
+    ) -> io::Result<DiskThread> {
         let shared = Arc::new(Shared {
             orders: Mutex::default(),
             ordered: Condvar::new(),
             reports: Mutex::default(),
             ended: Condvar::new(),
-            waker,
+            wake,
         });
-        let (serving, worker) = (shared.clone(), DiskWorker::new(node.clone(), performer));
+        let (serving, worker) = (shared.clone(), DiskWorker::new(node.clone(), backend));
         let thread = thread::Builder::new().name(format!("dkv-{node}-disk"));
         let thread = thread.spawn(move || serve(&serving, worker))?;
-        Ok(Disk { shared, turn: Vec::new(), thread: Some(thread) })
+        Ok(DiskThread { shared, turn: Vec::new(), thread: Some(thread) })
     }
 
-    /// Adds an operation. The next [`send`](Disk::send) passes it to the thread.
-    pub(crate) fn order(&mut self, op: OpId, what: DiskOp) {
+    /// Adds an operation. The next [`send`](DiskThread::send) passes it to the thread.
+    pub fn order(&mut self, op: OpId, what: DiskOp) {
         self.turn.push((op, what));
     }
 
     /// Passes the operations of this turn to the thread. One turn is one batch, which is reported together.
-    pub(crate) fn send(&mut self) {
+    pub fn send(&mut self) {
         if self.turn.is_empty() {
             return;
         }
@@ -92,14 +95,14 @@ impl Disk {
     }
 
     /// Returns `true` if the driver can wait, because no report is pending.
-    pub(crate) fn may_wait(&self) -> bool {
+    pub fn may_wait(&self) -> bool {
         let mut reports = lock(&self.shared.reports);
         reports.asleep = reports.waiting.is_empty();
         reports.asleep
     }
 
     /// Collects the reports since the last call.
-    pub(crate) fn take(&self, inputs: &mut Vec<Input>) {
+    pub fn take(&self, inputs: &mut Vec<Input>) {
         let mut reports = lock(&self.shared.reports);
         reports.asleep = false;
         let waiting = mem::take(&mut reports.waiting);
@@ -107,16 +110,12 @@ impl Disk {
         inputs.extend(waiting.into_iter().map(|(op, result)| Input::Disk { op, result }));
     }
 
-    /// Lets the thread finish its operations and end. Does not wait for it.
-    pub(crate) fn close(&mut self) {
+    /// Lets the thread finish its operations, and waits until it has ended, for `span` at most. If an operation hangs for longer, this returns
+    /// `false`, and the thread keeps the directory until the operation returns.
+    pub fn finish(&mut self, span: Duration) -> bool {
         self.send();
         lock(&self.shared.orders).closed = true;
         self.shared.ordered.notify_one();
-    }
-
-    /// Waits until the thread has ended, for `span` at most. If an operation hangs for longer, this returns
-    /// `false`, and the thread keeps the directory until the operation returns.
-    pub(crate) fn finish(mut self, span: Duration) -> bool {
         let reports = lock(&self.shared.reports);
         let waited = self.shared.ended.wait_timeout_while(reports, span, |reports| !reports.ended);
         let has_ended = waited.unwrap_or_else(PoisonError::into_inner).0.ended;
@@ -128,9 +127,20 @@ impl Disk {
     }
 }
 
-impl Drop for Disk {
+impl Drop for DiskThread {
     fn drop(&mut self) {
-        self.close();
+        let mut orders = lock(&self.shared.orders);
+        if !mem::replace(&mut orders.closed, true) {
+            orders.waiting.clear();
+        }
+        drop(orders);
+        self.shared.ordered.notify_one();
+    }
+}
+
+impl std::fmt::Debug for DiskThread {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("DiskThread").finish_non_exhaustive()
     }
 }
 
@@ -152,9 +162,8 @@ impl Shared {
         reports.waiting.append(done);
         let asleep = mem::take(&mut reports.asleep);
         drop(reports);
-        if asleep && let Err(error) = self.waker.wake() {
-            // The driver finds the report in its next turn.
-            error!(%error, "the driver could not be woken");
+        if asleep {
+            (self.wake)();
         }
     }
 }

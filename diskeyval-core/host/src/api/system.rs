@@ -4,12 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use diskeyval_proto::{Doubt, Instant, Ticket};
+use bytes::Bytes;
+use diskeyval_proto::{Doubt, Instant, Read, Ticket, Versioned};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::LocalRead;
+use crate::api::handle::Promise;
 use crate::api::signals::Receiver;
-use crate::{Answered, Promise};
+use crate::driver::turns::Answered;
+
+/// A read that a handle has answered without the driver: the key, the freshness that was asked for, and the result.
+pub type LocalRead = (Bytes, Read, Option<Versioned>);
 
 /// The operating system of one process. The simulator sets the public fields.
 #[derive(Default)]
@@ -21,7 +25,7 @@ pub struct System {
     /// A task may get an answer so much later than its node has it.
     pub longest_delay: Duration,
     /// Those answers, with their times.
-    pub(super) delayed: Vec<(Instant, Answered<Promise>)>,
+    pub(crate) delayed: Vec<(Instant, Answered<Promise>)>,
     /// The rare outcomes that calls can have now.
     pub rare: Vec<Rare>,
     /// What the program has got of these, as sentences without a subject.
@@ -30,12 +34,12 @@ pub struct System {
     pub doubts: BTreeMap<Ticket, Doubt>,
     /// The reads that needed no message.
     pub(crate) local_reads: Vec<LocalRead>,
-    /// Whether the simulator runs tasks in this process, and so also those of [`Context::take_ending`](super::Context::take_ending).
+    /// Whether the simulator runs tasks in this process, and so also those of [`Context::take_ending`](crate::simulation::Context::take_ending).
     pub runs_tasks: bool,
     /// `None`: the process has no handler.
     pub(crate) signals: Option<Arc<Receiver>>,
     /// What the library has to begin.
-    pub(super) ending: Option<Ending>,
+    pub(crate) ending: Option<Ending>,
 }
 
 /// An outcome that the manual allows, and that would take much load or data to occur by itself.
@@ -56,7 +60,7 @@ pub enum Rare {
 }
 
 /// Work that a real process does on the thread for signals, or on that of its control socket.
-pub(super) enum Ending {
+pub(crate) enum Ending {
     KeepSignal(Arc<Receiver>),
     ShutDown,
 }
@@ -80,7 +84,7 @@ impl System {
     }
 
     /// Returns how long the next answer takes to its task. Most answers are not delayed, and overtake the others.
-    pub(super) fn draw_delay(&mut self) -> Option<Duration> {
+    pub(crate) fn draw_delay(&mut self) -> Option<Duration> {
         let [chance, share, ..] = (!self.longest_delay.is_zero()).then(|| self.random().to_le_bytes())?;
         (chance % 3 == 0).then(|| self.longest_delay * u32::from(share) / 255)
     }

@@ -1,0 +1,40 @@
+//! The ports of a node beside that for its peers.
+
+use std::net::SocketAddr;
+
+use crate::ports::control::Control;
+use crate::ports::monitor::Monitor;
+use crate::ports::redis::RedisPort;
+
+/// The control socket, the monitor and the Redis port of a node, as far as they are configured. Each has threads of its own. Dropping
+/// this closes them without waiting.
+#[derive(Debug, Default)]
+pub struct Ports {
+    pub(super) control: Option<Control>,
+    pub(super) monitor: Option<Monitor>,
+    pub(super) redis: Option<RedisPort>,
+}
+
+impl Ports {
+    /// Closes the ports, and blocks until their last answers are sent and their addresses are free. Call this after the node has ended.
+    pub fn close(&self) {
+        self.control.iter().for_each(Control::close);
+        self.monitor.iter().for_each(Monitor::close);
+        self.redis.iter().for_each(RedisPort::close);
+    }
+
+    /// Returns the address of the monitor, with its real port.
+    pub fn monitor_addr(&self) -> Option<SocketAddr> {
+        self.monitor.as_ref().map(Monitor::local_addr)
+    }
+
+    /// Returns the address for Redis clients, with its real port.
+    pub fn redis_addr(&self) -> Option<SocketAddr> {
+        self.redis.as_ref().map(RedisPort::local_addr)
+    }
+
+    /// Returns the address of the sentinel port, with its real port.
+    pub fn redis_sentinel_addr(&self) -> Option<SocketAddr> {
+        self.redis.as_ref()?.sentinel_addr()
+    }
+}

@@ -1,0 +1,165 @@
+//! What commands need of a node, and the forms of their answers.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use diskeyval_proto::record::FlightRecording;
+use diskeyval_proto::{
+    BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
+    Outcome, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned, View, Watched,
+};
+use serde::Serialize;
+
+use super::response::Response;
+use super::text;
+pub use crate::api::handle::Awaited;
+use crate::net::renewal::RenewalError;
+
+/// A lock that a command needs. It is released when it is dropped.
+pub trait Held: Send {
+    /// Returns the fencing token.
+    fn token(&self) -> u64;
+    /// Returns `true` if another process can have the lock after [`COMMAND_GRACE`](super::COMMAND_GRACE), or has it.
+    fn is_ending(&self) -> bool;
+    /// Returns how long the lock is held at least, if it is not renewed any more; `None` if that is not known.
+    fn remaining(&self) -> Option<Duration> {
+        None
+    }
+    /// Releases the lock.
+    ///
+    /// # Errors
+    /// [`Refusal::LeaseEnded`] if it was lost before.
+    fn unlock(self: Box<Self>) -> Result<(), Error>;
+}
+
+/// A node that commands are sent to. Calls block until the node has answered. Each corresponds to the method
+/// of the same name of an adapter's `Node`.
+#[allow(missing_docs)]
+pub trait Operate {
+    fn id(&self) -> &NodeId;
+    /// Returns `true` if this is a client of nodes, which can carry out commands about keys only.
+    fn is_client(&self) -> bool {
+        false
+    }
+    fn submit(&self, command: Command) -> Result<Outcome, Error>;
+    fn batch(&self, batch: Batch) -> Result<BatchResult, Error> {
+        drop(batch);
+        Err(Refusal::NotYet { why: "this program has no batches".to_owned() }.into())
+    }
+    /// Takes a lock, and holds it until `unlock`. Returns its fencing token, or `None` if it was not free within `ttl`.
+    /// Its time to live is `ttl`, but at least 2 s.
+    fn lock(&self, name: &[u8], ttl: Duration) -> Result<Option<u64>, Error> {
+        let _ = (name, ttl);
+        Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
+    }
+    /// Takes a lock like `lock`, but gives up if the caller has left by its turn.
+    fn lock_while(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<Option<u64>, Error> {
+        let _ = is_caller_waiting;
+        self.lock(name, ttl)
+    }
+    /// Takes a lock and returns its guard; `unlock` cannot release this lock. Waits for `wait` at most.
+    fn hold(
+        &self,
+        name: &[u8],
+        ttl: Duration,
+        wait: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<Option<Box<dyn Held>>, Error> {
+        let _ = (name, ttl, wait, is_caller_waiting);
+        Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
+    }
+    /// Releases a lock that `lock` has taken. Returns its fencing token, or `None` if there is none.
+    fn unlock(&self, name: &[u8]) -> Result<Option<u64>, Error> {
+        let _ = name;
+        Ok(None)
+    }
+    fn get_with(&self, key: Bytes, read: Read) -> Result<Option<Versioned>, Error>;
+    fn view(&self) -> Result<View, Error>;
+    fn view_with(&self, read: Read) -> Result<View, Error>;
+    /// Returns a page of a linearizable scan.
+    fn scan(&self, scan: Scan) -> Result<Page, Error> {
+        Ok(self.view_with(Read::Linearizable)?.scan(&scan))
+    }
+    /// Returns the present position, for a watch of a range from now on.
+    fn position(&self, range: &KeyRange) -> Result<Position, Error> {
+        let _ = range;
+        Ok(self.view_with(Read::Local)?.position())
+    }
+    /// Waits for updates of a range after a position.
+    fn watched(&self, range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
+    /// Returns a linearizable backup.
+    fn backup(&self) -> Result<BackupStream, Error>;
+    /// Counts a backup that the caller has saved.
+    #[doc(hidden)]
+    fn note_backup(&self) {}
+    /// Returns the flight recording; `None` if the node has no flight recorder.
+    fn record(&self) -> Option<FlightRecording> {
+        None
+    }
+    fn peers(&self) -> Vec<Peer>;
+    fn members(&self) -> Result<Vec<MemberStatus>, Error>;
+    fn leader_id(&self) -> Option<NodeId>;
+    fn status(&self) -> Result<Status, Error>;
+    fn metrics(&self) -> Metrics;
+    fn snapshot(&self) -> Result<u64, Error>;
+    /// Works like `snapshot`, but stops waiting if the caller leaves. The snapshot goes on.
+    #[doc(hidden)]
+    fn snapshot_while(&self, is_caller_waiting: Awaited<'_>) -> Result<u64, Error> {
+        let _ = is_caller_waiting;
+        self.snapshot()
+    }
+    fn transfer_leadership(&self, to: Option<&NodeId>, timeout: Duration) -> Result<(), Error>;
+    fn submit_change(&self, change: MemberChange, timeout: Duration) -> Result<u64, Error>;
+    /// Works like `submit_change`, but stops waiting if the caller leaves. The change goes on.
+    #[doc(hidden)]
+    fn submit_change_while(
+        &self,
+        change: MemberChange,
+        timeout: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<u64, Error> {
+        let _ = is_caller_waiting;
+        self.submit_change(change, timeout)
+    }
+    /// Returns the first revision of the new cluster.
+    fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error>;
+    fn reload(&self) -> Result<(), RenewalError>;
+    fn ready(&self) -> bool;
+    fn wait_ready(&self, timeout: Duration) -> Result<(), Error>;
+    /// Returns whether the node was asked to stop.
+    fn is_stopping(&self) -> bool;
+    /// Stops the node, and returns when everything is closed.
+    fn quit(&self);
+}
+
+pub(super) fn failed(error: Error) -> Response {
+    text::one_line(&error.to_string()).into()
+}
+
+/// Returns the error that ends a command whose caller has left. Nobody reads it.
+pub(crate) fn caller_has_left() -> Error {
+    Refusal::ByNode { why: "the caller has left".into(), is_temporary: true }.into()
+}
+
+/// Returns the error of a client for commands that are not about keys.
+pub fn not_for_clients() -> Error {
+    let why = "a client cannot do this: use the prompt of a node, or `diskeyval ctl`".to_owned();
+    Refusal::ByNode { why, is_temporary: false }.into()
+}
+
+/// Returns the answer to an invalid command.
+pub fn error_reply(why: &str) -> String {
+    format!("error: {}", text::one_line(why))
+}
+
+pub(super) fn json(what: &impl Serialize) -> String {
+    match serde_json::to_string(what) {
+        Ok(json) => text::json_line(json),
+        Err(error) => error_reply(&format!("cannot write the answer as JSON: {error}")),
+    }
+}
