@@ -172,7 +172,8 @@ fn commands_in_the_manual_have_options_that_exist() {
             let options = given
                 .split([' ', '`'])
                 .take_while(|word| !word.starts_with("./") && *word != "--")
-                .filter(|word| word.starts_with("--"));
+                .filter(|word| word.starts_with("--"))
+                .map(|word| word.split_once('=').map_or(word, |(option, _)| option));
             // All subcommands have the options of the first, and some commands for a node have options, too.
             let is_known = |option: &str| {
                 [subcommand, &subcommands[0]].iter().any(|one| one.options.contains(option))

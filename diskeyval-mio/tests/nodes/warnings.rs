@@ -144,7 +144,7 @@ fn no_listing_or_message_has_a_character_that_reorders_text() {
         let said = text(
             &shell(&dir, &format!("$0 ctl --pretty {pretty} {} 2>&1", command.replace('K', key))).stdout,
         );
-        let is_escaped = said.contains(r"\xe2\x80\xae") || said.contains(r"\u202e");
+        let is_escaped = [r"\xe2\x80\xae", r"\u202e", r"\u{202e}"].iter().any(|form| said.contains(form));
         assert!(is_escaped && !said.contains('\u{202e}'), "{command}: {said}");
     }
     assert_eq!(text(&shell(&dir, &format!("$0 ctl get --raw {key}")).stdout), key);

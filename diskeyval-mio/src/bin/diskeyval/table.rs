@@ -65,7 +65,7 @@ mod tests {
             table(["NODE", "TROUBLE", "X"], rows),
             "NODE       X\nn1         a\\x1b[2J\n\u{fc}ber-long\n"
         );
-        assert_eq!(shown("a\u{202e}b"), r"a\u{202e}b");
+        assert_eq!(shown("a\u{202e}b"), r"a\xe2\x80\xaeb");
         assert_eq!(
             [size(1023), size(1536), age(119), age(7199), age(200_000)],
             ["1023 bytes", "1.5 KiB", "119 s", "119 min", "2 days"]
