@@ -208,13 +208,39 @@ const HOST_ORDER: &[&str] = &[
 
 /// For each adapter: the names that its library takes from `diskeyval-host`, although `diskeyval_core::host` does not export them. They
 /// serve the calls of programs, or speed. A duty of a node belongs into `host::adapter`, where every adapter gets it.
-const PRIVATE_NAMES: &[(&str, &[&str])] = &[("diskeyval-mio/src/", &[]), ("diskeyval-smol/src/", &[])];
+const PRIVATE_NAMES: &[(&str, &[&str])] = &[
+    (
+        "diskeyval-mio/src/",
+        &[
+            "BuildIdHasher",
+            "Codec",
+            "DevCluster",
+            "Fence",
+            "PortWait",
+            "abandon",
+            "assemble",
+            "deliver_through",
+            "fit_backlog",
+            "hooks",
+            "leader_among",
+            "panic_message",
+            "serve_ports",
+            "wake_task",
+            "without_waiting",
+        ],
+    ),
+    (
+        "diskeyval-smol/src/",
+        &["Codec", "DevCluster", "Fence", "PortWait", "assemble", "hooks", "leader_among", "serve_ports"],
+    ),
+];
 
 /// With these, an adapter would start or drive a node in a second way.
 const PARTS_OF_THE_DRIVER: &[&str] = &[
     "Turns",
-    "prepare",
-    "prepare_client",
+    "PreparedNode",
+    "PreparedClient",
+    "Engine",
     "Recorders",
     "Link::new",
     "Connections",

@@ -5,26 +5,27 @@
 //! adapter: wait, collect what has arrived ──▶ read the clock ──▶ one turn of the engine ──▶ adapter: perform its effects
 //! ```
 
+mod driven;
 #[cfg(feature = "inspect")]
 mod simulated;
+mod tickets;
 
-use std::collections::HashMap;
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{
-    AnswerExt, Begun, BuildIdHasher, Caller, EngineExt, Latencies, Measured, RequestExt, SettingsExt,
-    StatusExt, Tally,
+    AnswerExt, Begun, Caller, EngineExt, Latencies, Measured, RequestExt, SettingsExt, StatusExt, Tally,
 };
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
-    Address, Answer, CertificateStatus, Certificates, ClientEngine, CloseReason, ConnId, DialId, DiskOp,
-    Effect, Engine, Error, Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Status, Ticket,
-    Turn,
+    Address, Answer, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Effect, Error,
+    Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Status, Ticket,
 };
 use tracing::{debug, error, warn};
 
+pub use self::driven::Driven;
+pub use self::tickets::Tickets;
 use crate::clock::{Clock, TimeSource};
 use crate::disk::data_directory::DataDirectory;
 use crate::disk::recover::warn_if_ahead;
@@ -116,65 +117,6 @@ impl Witness for () {}
 
 /// An answer and its receiver.
 pub type Answered<R> = (R, Result<Answer, Error>);
-
-/// The engine that a driver runs.
-#[derive(Debug)]
-pub enum Driven {
-    /// The engine of a node.
-    Node(Box<Engine>),
-    /// The engine of a client.
-    Client(Box<ClientEngine>),
-}
-
-impl Driven {
-    fn turn(&mut self, now: Instant) -> Turn<'_> {
-        match self {
-            Driven::Node(engine) => engine.turn(now),
-            Driven::Client(engine) => engine.turn(now),
-        }
-    }
-
-    fn as_node(&self) -> Option<&Engine> {
-        if let Driven::Node(engine) = self { Some(engine) } else { None }
-    }
-
-    fn deadline(&self) -> Option<Instant> {
-        let deadline = match self {
-            Driven::Node(engine) => engine.deadline(),
-            Driven::Client(engine) => engine.deadline(),
-        };
-        deadline.map(|deadline| deadline.at)
-    }
-
-    fn metrics(&self) -> Metrics {
-        match self {
-            Driven::Node(engine) => engine.metrics(),
-            Driven::Client(engine) => engine.metrics(),
-        }
-    }
-
-    fn update(&self, state: &mut NodeState, metrics: Metrics) -> bool {
-        match self {
-            Driven::Node(engine) => {
-                state.update(engine.leader(), engine.is_leader(), engine.is_ready(), metrics)
-                    | state.settle(engine.has_settled())
-            }
-            Driven::Client(engine) => state.update(None, false, engine.is_connected(), metrics),
-        }
-    }
-}
-
-impl From<Engine> for Driven {
-    fn from(engine: Engine) -> Driven {
-        Driven::Node(Box::new(engine))
-    }
-}
-
-impl From<ClientEngine> for Driven {
-    fn from(engine: ClientEngine) -> Driven {
-        Driven::Client(Box::new(engine))
-    }
-}
 
 /// An engine, with the requests that it has not answered yet.
 #[derive(Debug)]
@@ -660,60 +602,4 @@ fn add_troubles(status: &mut Status, adapter: &impl Adapter, directory: Option<&
     troubles.set(Trouble::Directory, directory.and_then(DataDirectory::problem));
     troubles.set(Trouble::RedisFiles, redis_files.get().and_then(|files| files.problem()));
     troubles.add_to_status(status);
-}
-
-/// The receivers of outstanding answers, by ticket.
-#[derive(Debug)]
-pub struct Tickets<R> {
-    last: u64,
-    waiting: HashMap<u64, R, BuildIdHasher>,
-}
-
-impl<R> Tickets<R> {
-    /// The ticket for requests of the driver itself. It is never issued.
-    pub const OWN: Ticket = Ticket(0);
-
-    /// Returns the ticket that is issued next.
-    fn next(&self) -> Ticket {
-        Ticket(self.last + 1)
-    }
-
-    /// Issues a new ticket for a receiver.
-    pub fn issue(&mut self, who: R) -> Ticket {
-        self.last += 1;
-        self.waiting.insert(self.last, who);
-        Ticket(self.last)
-    }
-
-    /// Removes and returns the receiver of an answer.
-    pub fn redeem(&mut self, ticket: Ticket) -> Option<R> {
-        self.waiting.remove(&ticket.0)
-    }
-
-    /// Removes and returns all receivers, in no order.
-    pub fn all(&mut self) -> impl Iterator<Item = R> + use<R> {
-        mem::take(&mut self.waiting).into_values()
-    }
-}
-
-impl<R> Default for Tickets<R> {
-    fn default() -> Tickets<R> {
-        Tickets { last: 0, waiting: HashMap::default() }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_ticket_is_redeemed_once() {
-        let mut tickets = Tickets::default();
-        let (a, b) = (tickets.issue("a"), tickets.issue("b"));
-        assert_ne!(a, b);
-        assert_ne!(a, Tickets::<&str>::OWN);
-        assert_eq!((tickets.redeem(b), tickets.redeem(b)), (Some("b"), None));
-        assert!(tickets.all().eq(["a"]));
-        assert_eq!(tickets.redeem(a), None);
-    }
 }

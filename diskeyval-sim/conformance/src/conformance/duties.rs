@@ -18,7 +18,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use diskeyval_core::host::{Handle, wait};
-use diskeyval_core::{Config, Part};
+use diskeyval_core::{Config, NodeId, Part};
 
 use super::{Adapter, Node, runner};
 use crate::processes::free_address;
@@ -131,7 +131,8 @@ fn single() -> Config {
     Config::new("n1").expect("a good name").listen("127.0.0.1", free_address().port()).secret(SECRET)
 }
 
-/// Returns the configurations of replicas with discovery, by rising ports. Only a handover replaces one of their voters.
+/// Returns the configurations of replicas with discovery, by rising ports and ids. So the first three become the voters, and only a
+/// handover replaces one.
 fn replicas<const N: usize>() -> [Config; N] {
     let mut ports = [(); N].map(|()| free_address().port());
     ports.sort_unstable();
@@ -139,6 +140,7 @@ fn replicas<const N: usize>() -> [Config; N] {
     ports.map(|port| {
         let mut config =
             Config::discover(&names).expect("good names").listen("127.0.0.1", port).secret(SECRET);
+        config.node_id = NodeId::new(&format!("n{port}")).expect("a good name");
         let discovery = config.discovery.as_mut().expect("it was just set");
         (discovery.handover, discovery.replace_after) = (PATIENCE, 10 * PATIENCE);
         config

@@ -26,10 +26,8 @@ pub(super) fn discovery_founds(start: Start<'_>) {
 pub(super) fn discovery_hands_over(start: Start<'_>) {
     let configs = replicas::<4>();
     let ports = configs.each_ref().map(|config| config.port);
-    let [leaving, stays, also_stays, successor] = configs;
-    let [leaving, stays, _also_stays] = [leaving, stays, also_stays].map(start);
+    let [leaving, stays, _also_stays, _successor] = configs.map(start).map(Running::serving);
     until("three vote", || stays.voters() == ports[..3]);
-    let _successor = start(successor).serving();
     leaving.node.stop();
     until("the successor has the role", || stays.voters() == ports[1..]);
 }

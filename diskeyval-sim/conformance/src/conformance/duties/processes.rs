@@ -11,7 +11,7 @@ use diskeyval_core::host::wait;
 use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
 
 use super::cases::{connect, is_closed};
-use super::{PATIENCE, Start, replicas, single, until};
+use super::{PATIENCE, Running, Start, replicas, single, until};
 use crate::processes::{Child, answer, report, requests};
 
 /// The environment variable that makes this program run a node, with one of the values below.
@@ -73,11 +73,10 @@ fn terminate(child: &Child) {
 pub(super) fn signal_hands_over(start: Start<'_>) {
     let configs = replicas::<4>();
     let ports = configs.each_ref().map(|config| config.port);
-    let [leaving, stays, also_stays, successor] = configs;
+    let [leaving, others @ ..] = configs;
     let (leaving, _) = spawn(REPLICA, &leaving);
-    let [stays, _also_stays] = [stays, also_stays].map(start);
+    let [stays, _also_stays, _successor] = others.map(start).map(Running::serving);
     until("three vote", || stays.voters() == ports[..3]);
-    let _successor = start(successor).serving();
     terminate(&leaving);
     until("the successor has the role", || stays.voters() == ports[1..]);
 }
@@ -91,7 +90,7 @@ pub(super) fn signal_tells_the_holder(_: Start<'_>) {
 pub(super) fn descriptors_are_reserved(_: Start<'_>) {
     let mut config = single();
     // Neither of these closes a connection of the flood.
-    config.limits.max_strangers = 1000;
+    config.limits.max_strangers = 200;
     config.rpc_timeout = 2 * PATIENCE;
     let (node, _) = spawn(SCARCE, &config);
     let mut flood: Vec<_> = (0..FILE_LIMIT).map(|_| connect(config.port)).collect();
