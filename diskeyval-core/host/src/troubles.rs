@@ -148,10 +148,10 @@ impl Troubles {
 
 /// Logs an occurrence at the level that [`Troubles::count`] has decided.
 macro_rules! log_trouble {
-    ($others:expr, $($fields:tt)*) => {
+    ($others:expr, [$($fields:tt)*], $($message:tt)*) => {
         match $others {
-            Some(others) => tracing::warn!(target: crate::log::INBOUND, others, $($fields)*),
-            None => tracing::debug!(target: crate::log::INBOUND, $($fields)*),
+            Some(others) => tracing::warn!(target: crate::log::INBOUND, $($fields)*, others, $($message)*),
+            None => tracing::debug!(target: crate::log::INBOUND, $($fields)*, $($message)*),
         }
     };
 }

@@ -126,6 +126,9 @@ impl Driver {
         let Some(end) = self.end.take() else { return };
         let recordings = self.turns.finish_recordings(&end);
         let node = &self.ending.link.about.id;
+        if let connections @ 1.. = self.connections.cut_off {
+            warn!(target: log::CONNECTIONS, %node, connections, "cut off while closing: the other ends did not close in time");
+        }
         if self.disk.as_mut().is_some_and(|disk| !disk.finish(LAST_OPERATIONS)) {
             warn!(target: log::TURNS, %node, "the disk does not answer: its directory stays in use until it does");
         }

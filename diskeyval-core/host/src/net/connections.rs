@@ -56,6 +56,8 @@ pub struct Connections {
     /// The time of the present turn.
     now: Instant,
     reports: Vec<Report>,
+    /// How many peers did not close in time, since [`close_all`](Connections::close_all).
+    pub(crate) cut_off: usize,
     /// The inputs for the engine, in order.
     pub inputs: Vec<Input>,
 }
@@ -106,6 +108,7 @@ impl Connections {
             deadlines: BTreeSet::new(),
             now: Instant::ZERO,
             reports: Vec::new(),
+            cut_off: 0,
             inputs: Vec::new(),
         }
     }
@@ -179,6 +182,7 @@ impl Connections {
     /// Closes the listener, and begins to close all connections. Each is removed within [`CLOSING`].
     pub fn close_all(&mut self, io: &mut dyn Io, now: Instant) {
         self.now = now;
+        self.cut_off = 0;
         io.close_listener();
         for conn in self.ids() {
             match self.table[&conn].stage {
@@ -321,7 +325,10 @@ impl Connections {
                 self.remove(io, conn);
             }
             (Stage::Handshake { .. }, ..) => self.give_up(io, conn, DialError::Silent),
-            (Stage::Open(_) | Stage::Closing, ..) => drop(self.remove(io, conn)),
+            (Stage::Open(_) | Stage::Closing, ..) => {
+                self.cut_off += 1;
+                self.remove(io, conn);
+            }
         }
     }
 

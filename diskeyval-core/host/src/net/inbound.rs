@@ -56,7 +56,7 @@ impl InboundConnections {
             self.accepted += 1;
         } else {
             log_trouble!(
-                self.count(Trouble::NoRoom), node = %self.node, %from, limit = self.max_connections,
+                self.count(Trouble::NoRoom), [node = %self.node, %from, limit = self.max_connections],
                 "connection refused: too many connections (maxConnections)"
             );
         }
@@ -65,14 +65,14 @@ impl InboundConnections {
 
     /// Counts a connection that was closed because too few file descriptors are left.
     pub fn lacks_files(&mut self, from: SocketAddr, error: &io::Error) {
-        log_trouble!(self.count(Trouble::NoRoom), node = %self.node, %from, error = io_error_text(error), "connection refused");
+        log_trouble!(self.count(Trouble::NoRoom), [node = %self.node, %from, error = io_error_text(error)], "connection refused");
     }
 
     /// Counts a connection that was closed during its handshake, to make room for a newer one
     /// (`maxStrangers`).
     pub fn cut(&mut self, from: SocketAddr, newcomer: SocketAddr) {
         log_trouble!(
-            self.count(Trouble::HandshakeCut), node = %self.node, %from, %newcomer, limit = self.max_strangers,
+            self.count(Trouble::HandshakeCut), [node = %self.node, %from, %newcomer, limit = self.max_strangers],
             "a connection was cut: too many have not shown their certificate, and it is the oldest that is silent or stale (maxStrangers)"
         );
     }
@@ -80,7 +80,7 @@ impl InboundConnections {
     /// Counts a connection whose handshake has timed out.
     pub fn late(&mut self, from: SocketAddr) {
         log_trouble!(
-            self.count(Trouble::HandshakeLate), node = %self.node, %from,
+            self.count(Trouble::HandshakeLate), [node = %self.node, %from],
             "a connection was cut: it did not finish its TLS handshake in time"
         );
     }
@@ -99,7 +99,7 @@ impl InboundConnections {
         } else {
             Trouble::HandshakeRefused
         });
-        log_trouble!(others, node = %self.node, %from, why, "a connection was refused");
+        log_trouble!(others, [node = %self.node, %from, why], "a connection was refused");
         if others.is_some() {
             self.last_refused = Some((from, why));
         }
@@ -154,7 +154,7 @@ impl AcceptErrors {
 
     fn log_not_accepted(&self, trouble: Trouble, error: &io::Error) {
         log_trouble!(
-            self.troubles.count(trouble, self.clock.now()), node = %self.node, error = io_error_text(error),
+            self.troubles.count(trouble, self.clock.now()), [node = %self.node, error = io_error_text(error)],
             "cannot accept connections of {} for now", self.callers
         );
     }
@@ -162,7 +162,7 @@ impl AcceptErrors {
     /// Counts and logs that a caller and the port do not agree on TLS.
     pub(crate) fn tls_failed(&self, error: &io::Error) {
         log_trouble!(
-            self.troubles.count(Trouble::HandshakeRefused, self.clock.now()), node = %self.node, %error,
+            self.troubles.count(Trouble::HandshakeRefused, self.clock.now()), [node = %self.node, %error],
             "TLS fails with one of the {}", self.callers
         );
     }

@@ -27,11 +27,13 @@ pub trait Io {
     /// Stop reading from a socket while many of its bytes are not collected, so that no peer can fill the memory.
     fn collect(&mut self, reports: &mut Vec<Report>);
 
-    /// Accepts the next connection that waits at the listener. After `None`, the next connection must end the adapter's wait. A client
-    /// has no listener, and returns `None`.
+    /// Accepts the next connection that waits at the listener. Returns `None` if there is no listener, as at a client or at the end.
+    ///
+    /// Wait for the listener only after this has returned `None`. In a flood, the driver leaves connections waiting, and comes back for
+    /// them by itself.
     fn accept(&mut self) -> Option<io::Result<(TcpStream, SocketAddr)>>;
 
-    /// Begins the handshake of an accepted connection, with [`Policy::server_config`]. Set `TCP_NODELAY`.
+    /// Begins the handshake on a socket from [`accept`](Io::accept), with [`Policy::server_config`]. Set `TCP_NODELAY`.
     fn serve(&mut self, conn: ConnId, stream: TcpStream, tls: &Policy);
 
     /// Connects to an address, and begins the handshake, with [`Policy::client_config`] and [`tls::server_name`]. Set `TCP_NODELAY`.
@@ -79,8 +81,8 @@ pub(super) struct Peer {
 }
 
 impl Report {
-    /// An outbound connection is established, or an inbound one has sent a whole TLS hello. In a flood, only connections without
-    /// this report give way to new ones.
+    /// An outbound connection is established, or an inbound one has sent a whole TLS hello. In a flood, connections without this
+    /// report give way first.
     pub fn handshaking(conn: ConnId) -> Report {
         Report { conn, what: Happened::Handshaking }
     }
@@ -104,8 +106,8 @@ impl Report {
         Report { conn, what: Happened::Drained(bytes) }
     }
 
-    /// The peer has closed its session (`Ok`), or connecting, the handshake, a read or a write has failed. Pass a TLS error inside of
-    /// the I/O error, as the streams of rustls do.
+    /// The peer has closed its session (`Ok`), or connecting, the handshake, a read or a write has failed. Keep the kind of the
+    /// error: a refused connection tells the engine that the peer is down. Pass a TLS error inside of the I/O error, as rustls does.
     ///
     /// Then drop the queued bytes, and close as for [`Io::close`], so that a TLS alert with the reason reaches the peer.
     pub fn ended(conn: ConnId, result: io::Result<()>) -> Report {
