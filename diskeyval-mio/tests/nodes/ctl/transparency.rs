@@ -76,6 +76,22 @@ fn a_step_under_su_ends_before_the_lock_is_released() {
 }
 
 #[test]
+fn a_signal_for_a_job_under_su_does_not_kill_its_shell() {
+    let (dir, node) = serving();
+    // The signal would kill the shell under `su`. The stand-in ignores the signal, as `su` does.
+    let su =
+        under_su(&dir, "until [ -e $0.trap ]; do sleep 0.01; done; echo started >&2; read line <&3; exit 7");
+    let su = su.replacen("setsid", "setsid env --default-signal=USR1", 1);
+    let trap = format!("trap 'echo signalled >&2' USR1; : > {}.trap", dir.file("script"));
+    let mut job = node.job(&format!("exec 3<&0; trap '' USR1; {su} & {trap}; wait $!; wait $!"));
+    signal(&job, Signal::USR1);
+    job.error("signalled");
+    assert!(!is_free(&node));
+    job.input.as_mut().expect("piped").write_all(b"\n").expect("it reads");
+    assert_eq!(job.ended().code(), Some(7));
+}
+
+#[test]
 fn a_daemon_survives_its_job() {
     let starts: [fn(&Scratch) -> String; 4] = [
         |_| format!("setsid sh -c '{DAEMON}' &"),

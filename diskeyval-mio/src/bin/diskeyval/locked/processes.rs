@@ -24,7 +24,7 @@ pub(super) struct Process {
     pub(super) id: i32,
     parent: i32,
     pub(super) group: i32,
-    session: i32,
+    pub(super) session: i32,
     /// Its parent has not collected it yet.
     has_ended: bool,
     /// Its name is one of [`USER_SWITCHES`].
@@ -112,10 +112,10 @@ impl Descendants {
         found
     }
 
-    /// Sends a signal to the sessions that `su` or `runuser` has started, which no signal of the terminal reaches.
-    pub(super) fn signal_switched_sessions(&mut self, command: Pid, signal: Signal) {
-        let sessions = self.switched_sessions.clone();
-        self.signal(command, None, signal, |process| sessions.contains(&process.session));
+    /// Returns the sessions that `su` or `runuser` has started.
+    pub(super) fn switched_sessions(&mut self, command: Pid) -> BTreeSet<i32> {
+        self.of(command);
+        self.switched_sessions.clone()
     }
 
     /// Sends a signal to those processes of a command that are wanted, once to each. `running` is the command's own process, unless

@@ -132,11 +132,22 @@ impl Supervisor {
             }
             _ => {}
         }
+        if [Signal::USR1, Signal::USR2, Signal::ALARM].contains(&signal) {
+            // The signal would kill the shell between `su` and its job. `su` would then exit, and the job run on without the lock.
+            let switched = self.descendants.switched_sessions(self.command);
+            let running = self.running();
+            return self
+                .descendants
+                .signal(self.command, running, signal, |process| !switched.contains(&process.session));
+        }
         if !is_from_terminal {
             return self.signal(signal);
         }
         if ENDING.contains(&signal) {
-            self.descendants.signal_switched_sessions(self.command, signal);
+            // No signal of the terminal reaches these sessions.
+            let switched = self.descendants.switched_sessions(self.command);
+            self.descendants
+                .signal(self.command, None, signal, |process| switched.contains(&process.session));
         }
         // The terminal has signalled this process group. A command such as `timeout` has left it.
         if let Some(group) = self.running().and_then(|command| getpgid(Some(command)).ok())
