@@ -75,11 +75,10 @@ pub fn breaks_line(char: char) -> bool {
     char.is_control() || matches!(char, '\u{2028}' | '\u{2029}')
 }
 
-/// Returns `true` for a character that breaks a line, or that makes a terminal show other text in another order (`Bidi_Control` in
-/// Unicode). With such a character, one key can look like another.
+/// Returns `true` for a character that breaks a line, or that makes a terminal show other text in another order (an embedding, override or
+/// isolate). With such a character, one key can look like another. Marks such as U+200F are ordinary in Hebrew and Arabic, and act only as a letter does.
 pub(crate) fn needs_escape(char: char) -> bool {
-    breaks_line(char)
-        || matches!(char, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    breaks_line(char) || matches!(char, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 fn push(shown: &mut String, char: char) {
@@ -117,10 +116,11 @@ mod tests {
 
     #[test]
     fn characters_that_reorder_text_are_escaped_and_letters_of_any_direction_are_not() {
-        let key = "a\u{202e}txt.exe\u{2069}\u{200f}";
-        let shown = r"a\xe2\x80\xaetxt.exe\xe2\x81\xa9\xe2\x80\x8f";
+        let key = "a\u{202e}txt.exe\u{2069}";
+        let shown = r"a\xe2\x80\xaetxt.exe\xe2\x81\xa9";
         assert_eq!([escape(key.as_bytes()), one_line(key)], [shown; 2]);
         assert_eq!(unescape(shown), Some(key.into()));
+        assert_eq!(escape("a\u{200f}".as_bytes()), "a\u{200f}");
         // Persian and emoji need the joiners.
         for text in ["שלום", "می\u{200c}خواهم", "👩\u{200d}💻"] {
             assert_eq!(escape(text.as_bytes()), text);
