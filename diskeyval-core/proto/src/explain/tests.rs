@@ -75,7 +75,7 @@ fn without_statuses_nothing_is_known() {
 #[test]
 fn a_full_disk_is_reported_from_any_status() {
     let full = |all: &mut Vec<Status>| all.iter_mut().for_each(|status| status.members[1].disk_full = true);
-    let text = "there is a leader, node-1, in term 7; the disk of node-2 is full: free space on it";
+    let text = "there is a leader, node-1, in term 7; the disk of node-2 is full: free space on it, unless its log says that too many files are open";
     check(&[(full, text)]);
     let mut one = three();
     full(&mut one);

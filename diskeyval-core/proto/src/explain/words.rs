@@ -147,7 +147,10 @@ impl fmt::Display for Finding {
                 short(*seat)
             ),
             Finding::PutBack { node } => write!(f, "{node}: {PUT_BACK}"),
-            Finding::FullDisk { node } => write!(f, "the disk of {node} is full: free space on it"),
+            Finding::FullDisk { node } => write!(
+                f,
+                "the disk of {node} is full: free space on it, unless its log says that too many files are open"
+            ),
             Finding::EmptySeat { node } => write!(f, "{node} is not admitted yet"),
             Finding::Stranger { node } => write!(f, "{node} is no member"),
             Finding::Lags { node, last, committed } => {
