@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use diskeyval_core::Error;
-use diskeyval_host::{self as host, Blocking, Holder, wait, within};
+use diskeyval_core::host::{self, Blocking, Holder, wait, within};
 
 use crate::store::{KeepsClient, Store};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::Error;
-use diskeyval_host::{self as host, Blocking, MirrorView, wait, within};
+use diskeyval_core::host::{self, Blocking, MirrorView, wait, within};
 
 use crate::store::{KeepsClient, Store};
 

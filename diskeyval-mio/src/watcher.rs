@@ -4,8 +4,8 @@ use std::fmt;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use diskeyval_core::host::{self, WatchEvent, wait};
 use diskeyval_core::{Error, Position, Update};
-use diskeyval_host::{self as host, WatchEvent, wait};
 
 use crate::store::{KeepsClient, Store};
 

@@ -1,7 +1,7 @@
 //! Follows who holds a lock.
 
 use diskeyval_core::Error;
-use diskeyval_host::{self as host, Holder};
+use diskeyval_core::host::{self, Holder};
 
 use crate::store::{KeepsClient, Store};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::Error;
-use diskeyval_host::{self as host, MirrorView};
+use diskeyval_core::host::{self, MirrorView};
 
 use crate::store::{KeepsClient, Store};
 

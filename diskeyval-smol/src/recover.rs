@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use diskeyval_core::Recovery;
-use diskeyval_host::{self as host, RecoverError, Recovered};
+use diskeyval_core::host::{self, RecoverError, Recovered};
 use smol::unblock;
 
 use crate::blocking::undertake;

@@ -5,8 +5,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use diskeyval_core::host::{self, WatchEvent};
 use diskeyval_core::{Error, Position, Update};
-use diskeyval_host::{self as host, WatchEvent};
 use futures_lite::Stream;
 
 use crate::store::{KeepsClient, Store};

@@ -225,7 +225,6 @@ const PRIVATE_NAMES: &[(&str, &[&str])] = &[
             "leader_among",
             "panic_message",
             "serve_ports",
-            "wake_task",
             "without_waiting",
         ],
     ),

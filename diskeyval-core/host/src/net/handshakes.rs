@@ -44,6 +44,10 @@ impl Handshakes {
         self.began.remove(&conn);
     }
 
+    pub(super) fn contains(&self, conn: ConnId) -> bool {
+        self.began.contains_key(&conn)
+    }
+
     pub(super) fn count(&self) -> usize {
         self.began.len()
     }

@@ -23,6 +23,9 @@ pub(super) struct Admission {
     pub(super) counters: InboundConnections,
     pub(super) handshakes: Handshakes,
     errors: AcceptErrors,
+    /// The last connection whose file descriptor belongs to the reserve. The handshake that gave way has left a lower number free, so
+    /// the number of the next connection does not show the shortage.
+    in_reserve: Option<ConnId>,
     /// When to accept again, if connections were left waiting. The listener does not announce them a second time.
     pub(super) resumes_at: Option<Instant>,
 }
@@ -33,6 +36,7 @@ impl Admission {
             counters: InboundConnections::new(node.clone(), limits),
             handshakes: Handshakes::new(limits),
             errors: AcceptErrors::new(node.clone()),
+            in_reserve: None,
             resumes_at: None,
         }
     }
@@ -82,10 +86,14 @@ impl Connections {
 
     #[cold]
     fn let_in(&mut self, io: &mut dyn Io, stream: TcpStream, remote: SocketAddr) {
-        if let Err(error) = check_file_limit(&stream, ConnectionKind::Member)
+        let lack = check_file_limit(&stream, ConnectionKind::Member).err();
+        let is_reserve_in_use =
+            self.admission.in_reserve.is_some_and(|conn| self.admission.handshakes.contains(conn));
+        if (lack.is_some() || is_reserve_in_use)
             && !self.cut_stranger(io, self.admission.handshakes.oldest(), remote)
+            && let Some(error) = &lack
         {
-            return self.admission.counters.lacks_files(remote, &error);
+            return self.admission.counters.lacks_files(remote, error);
         }
         let inbound = self.table.iter().filter(|(_, connection)| connection.origin == Origin::Accepted);
         let mut present = inbound.clone().count();
@@ -102,6 +110,9 @@ impl Connections {
             let stage = Stage::Handshake { has_begun: false, refusal_of_clients };
             let conn = self.insert(Origin::Accepted, Some(remote), stage, self.handshake_timeout);
             self.admission.handshakes.begin(conn, self.now);
+            if lack.is_some() {
+                self.admission.in_reserve = Some(conn);
+            }
             io.serve(conn, stream, &self.policy);
         }
     }
