@@ -37,7 +37,7 @@ pub(crate) fn look(plan: &Plan, seed: u64, command: &str, args: &LookArgs) -> Re
     Ok(tell(&ran, command))
 }
 
-/// Returns a line with the faults that have happened, and one with those of the plan that have not.
+/// Returns a line with the faults that have happened, and with those of the plan that have not.
 fn faults(plan: &Plan, ran: &Ran) -> String {
     let mut unclaimed: BTreeMap<String, u64> = ran.coverage.rows().into_iter().collect();
     let (mut happened, mut omitted) = (BTreeMap::<String, usize>::new(), BTreeMap::new());
@@ -60,7 +60,7 @@ fn faults(plan: &Plan, ran: &Ran) -> String {
     // A violation ends the run before its later faults.
     if !omitted.is_empty() && ran.violation.is_none() {
         text += &format!(
-            "\nwithout effect: {} (after the end of `hostile`, or with no two nodes to separate)",
+            "; without effect: {} (after the end of `hostile`, or with no two nodes to separate)",
             by_frequency(omitted)
         );
     }
