@@ -230,7 +230,17 @@ const PRIVATE_NAMES: &[(&str, &[&str])] = &[
     ),
     (
         "diskeyval-smol/src/",
-        &["Codec", "DevCluster", "Fence", "PortWait", "assemble", "hooks", "leader_among", "serve_ports"],
+        &[
+            "Codec",
+            "DevCluster",
+            "Fence",
+            "PortWait",
+            "assemble",
+            "hooks",
+            "leader_among",
+            "serve_ports",
+            "wake_task",
+        ],
     ),
 ];
 
@@ -241,7 +251,7 @@ const PARTS_OF_THE_DRIVER: &[&str] = &[
     "PreparedClient",
     "Engine",
     "Recorders",
-    "Link::new",
+    "NodeInfo",
     "Connections",
     "DiskWorker",
     "DiskThread",
