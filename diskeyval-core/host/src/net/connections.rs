@@ -179,7 +179,7 @@ impl Connections {
         }
     }
 
-    /// Closes the listener, and begins to close all connections. Each is removed within [`CLOSING`].
+    /// Closes the listener, and begins to close all connections. Each is removed within a second.
     pub fn close_all(&mut self, io: &mut dyn Io, now: Instant) {
         self.now = now;
         self.cut_off = 0;
