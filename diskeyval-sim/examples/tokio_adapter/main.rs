@@ -13,7 +13,7 @@ use std::error::Error;
 use std::time::Duration;
 
 use adapter::Store;
-use diskeyval_core::{ClientConfig, Config};
+use diskeyval_core::{ClientAccess, ClientConfig, Config};
 
 /// For a real cluster, `diskeyval secret` draws one.
 const SECRET: &str = "9f2c41d07be6a8135c9e70f4d2b86a31e5074cfb98d1236a4b0e7c5f81d93a62";
@@ -23,7 +23,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let replicas = "127.0.0.1:8071,127.0.0.1:8072,127.0.0.1:8073";
     let mut nodes = Vec::new();
     for port in 8071..=8073 {
-        nodes.push(Store::start(Config::discover(replicas)?.listen("127.0.0.1", port).secret(SECRET)).await?);
+        let config = Config::discover(replicas)?.listen("127.0.0.1", port).secret(SECRET);
+        nodes.push(Store::start(config.allow(ClientAccess::to_write("web")?)).await?);
     }
     nodes[1].handle.wait_serving(Duration::from_secs(60)).await?;
 
