@@ -1,4 +1,4 @@
-//! The two kinds of engines, behind one type.
+//! One type for the engine of a node and the engine of a client.
 
 use diskeyval_proto::internal::EngineExt;
 use diskeyval_proto::{ClientEngine, Engine, Instant, Metrics, Turn};
