@@ -228,6 +228,7 @@ mutants! {
     BodyUnchecked, "body-unchecked", "63", "The checksum of a flush is not verified.";
     FloorIgnored, "floor-ignored", "62", "The end of the log in the superblock is ignored.";
     NeverScrubs, "never-scrubs", "63", "Files are not verified while a node runs.";
+    RewritesShortenedLog, "rewrites-shortened-log", "63", "A corrupted log is rewritten from memory, although entries were released from there.";
     EntryNotDurable, "entry-not-durable", "65", "The name of a new file is not durable. The disk worker contains this mutant.";
     StallUnnoticed, "stall-unnoticed", "70", "A leader with a stalled disk does not step down.";
     FullUnnoticed, "full-unnoticed", "70", "Writes are accepted although the disk is full.";

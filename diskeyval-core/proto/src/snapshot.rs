@@ -135,7 +135,7 @@ impl Snapshots {
         has_state
     }
 
-    /// Lets a memory-only node release the entries up to `up_to`, since every member holds them.
+    /// Lets the node release the entries up to `up_to` from memory, since every member holds them.
     pub(crate) fn shorten_log(&mut self, up_to: Index) {
         self.compaction.shorten(up_to);
     }
@@ -276,7 +276,7 @@ impl Snapshots {
         kv: &Machine,
         requests: &mut PendingRequests,
     ) {
-        let wanted = self.compaction.releasable();
+        let wanted = self.compaction.releasable(raft, kv);
         let snapshot_cost = self.compaction.snapshot_cost(kv);
         if !self.transfers.is_empty() {
             self.transfers.drop_outdated(&self.frozen, raft);

@@ -386,9 +386,12 @@ impl Common {
         self.update_voter_status();
     }
 
-    /// Compacts the log up to an index, but not beyond the durable snapshot.
+    /// Compacts the log in memory up to an index. Only a node with a disk goes beyond its snapshot.
     pub(super) fn compact_log(&mut self, up_to: Index) {
         self.log.release(up_to.min(self.disk.store.durable_snapshot().index));
+        if self.storage() == StorageKind::Disk {
+            self.log.release_to_disk(up_to);
+        }
         let base = self.log.base().index;
         // Of the compacted configurations, the last one is still in force at the start of the log.
         let compacted = self.known.memberships.iter().take_while(|(entry, _)| entry.index <= base).count();
@@ -653,8 +656,16 @@ impl Raft {
         }
     }
 
+    /// Returns `true` if the log in memory has all entries after the durable snapshot. Otherwise only the disk has some of them.
+    pub(crate) fn can_rewrite_log(&self) -> bool {
+        let is_complete = self.common.log.base().index <= self.store().durable_snapshot().index;
+        mutate!(is_complete, RewritesShortenedLog => true);
+        is_complete
+    }
+
     /// Writes all entries after the durable snapshot to the store again.
     pub(crate) fn rewrite_log(&mut self) {
+        assert!(self.can_rewrite_log(), "a rewritten log has every entry after the snapshot");
         let Common { disk: LogStorage { store, .. }, log, .. } = &mut self.common;
         store.rewrite(log.entries(store.durable_snapshot().index.next()).cloned());
     }

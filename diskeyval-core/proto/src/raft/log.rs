@@ -1,7 +1,7 @@
 //! The log in memory.
 //!
 //! 1. Indexes are contiguous from the entry after `base` on, and terms never decrease. Entries up to `base`
-//!    are compacted: they are applied, and a snapshot contains their effect.
+//!    are compacted: they are applied, and a snapshot or the log on the disk contains them.
 //! 2. The first entry is a genesis. Only repetitions of it can precede the first ordinary entry.
 //! 3. `decoded` holds the decoded entries after `taken`, until they are applied. `base <= taken <= last`.
 //! 4. Compacted entries have no term, except for `base` itself. So a missing entry never equals another
@@ -35,6 +35,8 @@ pub(crate) struct Log {
     taken: Index,
     /// The size of all entries in memory.
     bytes: usize,
+    /// The size of the compacted entries that no snapshot contains yet. Only the disk has them, and a restart loads them.
+    disk_only_bytes: usize,
     /// The part of `bytes` that belongs to taken entries.
     taken_bytes: usize,
     /// An upper bound of the bytes by which the entries after `taken` can grow the state.
@@ -203,6 +205,20 @@ impl Log {
         self.assert_invariants();
     }
 
+    /// Compacts entries that no snapshot contains. They count in [`Log::stored_bytes`] until one does.
+    pub(super) fn release_to_disk(&mut self, up_to: Index) {
+        let before = self.bytes;
+        self.release(up_to);
+        self.disk_only_bytes += before - self.bytes;
+    }
+
+    /// Records that a durable snapshot contains the entries up to `last`.
+    pub(super) fn on_snapshot_durable(&mut self, last: Index) {
+        if last >= self.base.index {
+            self.disk_only_bytes = 0;
+        }
+    }
+
     /// Replaces the whole log by a snapshot that ends with `base` and has this level. `genesis` is that of the
     /// snapshot's cluster.
     pub(crate) fn reset(&mut self, (base, level): (EntryId, Level), genesis: Genesis) {
@@ -308,6 +324,11 @@ impl Log {
     /// Returns the size of all entries in memory, with overhead.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// Returns the size of the entries in memory, and of those that a restart would load again. `logBytes` limits this size.
+    pub(crate) fn stored_bytes(&self) -> usize {
+        self.bytes + self.disk_only_bytes
     }
 
     /// Returns the size of the entries that were not taken yet.
@@ -469,6 +490,18 @@ mod tests {
         log.truncate_after(Index(5));
         assert_eq!(log.last(), EntryId::new(5, 5));
         assert!(log.has_non_genesis_entry() && log.genesis().is_some());
+    }
+
+    #[test]
+    fn entries_that_only_the_disk_has_count_until_a_snapshot_contains_all_of_them() {
+        let mut log = released(0);
+        let whole = log.bytes();
+        log.release_to_disk(Index(3));
+        assert!(log.bytes() < whole);
+        log.on_snapshot_durable(Index(2));
+        assert_eq!(log.stored_bytes(), whole);
+        log.on_snapshot_durable(Index(3));
+        assert_eq!(log.stored_bytes(), log.bytes());
     }
 
     #[test]

@@ -29,7 +29,7 @@ impl Common {
     /// Returns `true` if a follower accepts client writes of this size. Its log may be longer than the
     /// leader's, because its last snapshot may be older, but at most twice as long.
     pub(super) fn has_room(&self, size: usize) -> bool {
-        let is_full = self.log.bytes() + size > self.settings.log_bytes.saturating_mul(2);
+        let is_full = self.log.stored_bytes() + size > self.settings.log_bytes.saturating_mul(2);
         !is_full && !self.needs_reserve(size)
     }
 

@@ -4,7 +4,7 @@
 //! The state and its bytes belong to the engine. Here a snapshot is a position in the log, with the genesis
 //! and the members at that position.
 //!
-//! 1. The log is compacted at most up to a durable snapshot, and only as far as it is applied.
+//! 1. The log is compacted only as far as it is applied. Without a disk, a snapshot must contain those entries.
 //! 2. A snapshot replaces the log only if the log does not contain its last entry. So neither commit index
 //!    nor state ever goes back.
 
@@ -60,8 +60,9 @@ impl Raft {
         self.common.configuration_at(index)
     }
 
-    /// Counts a snapshot of the own state that has become durable.
-    pub(crate) fn count_snapshot(&mut self) {
+    /// Records that a snapshot up to `last` has become durable.
+    pub(crate) fn on_snapshot_durable(&mut self, last: Index) {
+        self.common.log.on_snapshot_durable(last);
         self.common.metrics.snapshots_taken += 1;
     }
 

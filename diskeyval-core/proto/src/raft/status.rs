@@ -58,13 +58,13 @@ impl Raft {
         }
     }
 
-    /// Returns the last committed entry that every member holds, if this node leads.
+    /// Returns the last committed entry that every member has stored, if this node leads.
     pub(crate) fn held_by_all(&self) -> Option<Index> {
         let Role::Leader(leader) = &self.role else { return None };
         let Configuration::Seats(_, members) = self.configuration() else { return None };
         let others = members.members().filter(|seat| seat.id != self.common.id && seat.bound.is_some());
         let held = others.map(|seat| leader.progress(&seat.id).map_or(Index(0), |progress| progress.matched));
-        Some(held.fold(self.common.commit, Index::min))
+        Some(held.fold(self.common.commit.min(leader.own_matched), Index::min))
     }
 
     /// Returns the members that have not caught up, if this node leads. Each has the number of committed

@@ -3,6 +3,10 @@
 //!
 //! In memory-only mode nothing is written, and the log can be compacted at once. On a disk, a frozen clone
 //! of the state is written in parts, at most one per turn, so that commits continue.
+//!
+//! Entries that all members hold leave the memory early. A memory-only node takes a snapshot for that, which is free. A node with a
+//! disk needs none, since its files keep the entries. But it repairs corrupted files from memory, so a repair stops the early release,
+//! and begins with a snapshot.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -58,7 +62,7 @@ pub(super) struct Compaction {
     durable: EntryId,
     /// The log can be compacted up to this index.
     release_to: Index,
-    /// Every member holds the log up to this index, and no snapshot has made use of that yet.
+    /// Every member holds the log up to this index. The next snapshot clears it.
     replicated: Option<Index>,
     /// The next turn continues to compact.
     is_releasing: bool,
@@ -185,12 +189,14 @@ impl Compaction {
         let grown = raft.log().total_taken_bytes() - self.applied_bytes_at_start;
         let store = raft.store();
         let threshold = self.compact_every.max(self.snapshot_bytes);
+        let is_needed_for_repair =
+            store.is_repairing() && (store.needs_snapshot() || !raft.can_rewrite_log());
         let is_due_for_store =
-            store.needs_snapshot() || (store.wants_snapshot(threshold, kv.applied()) && has_new_entries);
+            is_needed_for_repair || (store.wants_snapshot(threshold, kv.applied()) && has_new_entries);
         // A log that stays for a follower is not shortened by one snapshot after the other.
         let would_shorten_log =
             has_new_entries && (!self.is_held_for_follower || grown > self.max_log_bytes as u64 / 4);
-        let is_long = raft.log().bytes() > self.long_log_bytes && would_shorten_log;
+        let is_long = raft.log().stored_bytes() > self.long_log_bytes && would_shorten_log;
         mutate!(is_long, LongLogIsLeft => false);
         // A memory-only snapshot writes nothing, and lets the log release what every member holds.
         let is_free = self.replicated.is_some() && has_new_entries && raft.storage() == StorageKind::Memory;
@@ -240,10 +246,15 @@ impl Compaction {
         self.record_durable(raft, kv, requests);
     }
 
+    /// Returns the last entry of the snapshot that is not durable yet.
+    fn in_progress(&self) -> Option<EntryId> {
+        self.writing.as_ref().map(|writing| writing.encoder.last()).or(self.written)
+    }
+
     /// Abandons the snapshot in progress and begins a pause, if the disk had no room for it. Returns `true` in that
     /// case.
     pub(super) fn abandon_if_no_room(&mut self, now: Instant, raft: &Raft) -> bool {
-        let last = self.writing.as_ref().map(|writing| writing.encoder.last()).or(self.written);
+        let last = self.in_progress();
         // The same state may be written again to replace a corrupted file.
         let durable = raft.store().durable_snapshot().index;
         let is_durable =
@@ -300,7 +311,7 @@ impl Compaction {
         }
         self.durable = durable;
         self.written.take_if(|written| written.index <= durable.index);
-        raft.count_snapshot();
+        raft.on_snapshot_durable(durable.index);
         let last = durable.index.min(kv.applied());
         let replicated = self.replicated.take().unwrap_or_default().min(last);
         self.release_to =
@@ -316,8 +327,15 @@ impl Compaction {
     }
 
     /// Returns up to which entry the log can be compacted, unless a follower needs it.
-    pub(super) fn releasable(&self) -> Index {
-        self.release_to
+    #[inline]
+    pub(super) fn releasable(&self, raft: &Raft, kv: &Machine) -> Index {
+        let Some(replicated) = self.replicated else { return self.release_to };
+        if raft.storage() == StorageKind::Memory || raft.store().is_repairing() {
+            return self.release_to;
+        }
+        // Released entries count against `logBytes` until one snapshot contains all of them.
+        let limit = self.in_progress().map_or(replicated, |last| last.index);
+        self.release_to.max(replicated.min(limit).min(kv.applied()))
     }
 
     /// Returns about how many bytes of log are as expensive as a snapshot.

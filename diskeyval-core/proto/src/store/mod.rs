@@ -252,6 +252,11 @@ impl Store {
         self.wal.as_mut()?.take_corruption()
     }
 
+    /// Returns whether a segment or the snapshot is corrupted, and not replaced yet.
+    pub(crate) fn is_repairing(&self) -> bool {
+        self.wal.as_ref().is_some_and(|wal| wal.is_repairing())
+    }
+
     /// Returns whether a snapshot has to be written again, even of the same state.
     pub(crate) fn needs_snapshot(&self) -> bool {
         self.wal.as_ref().is_some_and(|wal| wal.needs_snapshot())

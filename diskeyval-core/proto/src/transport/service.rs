@@ -138,7 +138,7 @@ with_table! {
         /// The version of my program, and whether I answer reads by a lease. If not, replace me at once when this link breaks.
         #[row(19, since 4, Routine, kind 41 "program")]
         Program { version: [u16; 3], uses_lease_reads: bool },
-        /// Every member holds the entries up to this one, so a memory-only node need not keep them.
+        /// Every member holds the entries up to this one, so no node need keep them in memory.
         #[row(20, since 4, Other, kind 42 "replicated")]
         Replicated { up_to: Index },
         /// These members have not caught up, and lack so many committed entries, if I know that.

@@ -60,7 +60,7 @@ pub struct Status {
     /// Index of the last entry that was deleted from the log, because a snapshot contains it. 0 if there is
     /// none.
     pub released_index: Index,
-    /// Size of the remaining log entries in bytes.
+    /// Size of the remaining log entries in bytes. A durable node may have most of them only on its disk.
     pub log_bytes: usize,
     /// The most that the log can have: [`Limits::log_bytes`](crate::Limits::log_bytes), as it was fitted to the memory.
     pub log_limit: usize,

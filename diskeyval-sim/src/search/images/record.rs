@@ -290,7 +290,10 @@ fn run() -> Recording {
         trio.write(0, 700 + n, 3_500);
     }
     trio.run(1_000);
-    // Corruption is repaired.
+    // Corruption is repaired, although only the corrupted log has the latest entries.
+    let engine = trio.engine(0).expect("it runs");
+    assert!(engine.burden().log < engine.status().log_bytes, "entries were released from memory");
+    trio.witness.count("rot after a release from memory");
     let files: Vec<FileName> = trio.nodes[0].directory.contents().into_iter().map(|(file, _)| file).collect();
     let segment = files.iter().copied().find(|file| trio.holds_flush(*file)).expect("a segment is there");
     trio.rot(segment, 30);

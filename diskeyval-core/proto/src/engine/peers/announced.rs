@@ -5,14 +5,18 @@ use core::time::Duration;
 
 use crate::raft::Raft;
 use crate::transport::{Service, Transport};
-use crate::types::{Index, Instant, NodeId, ProgramVersion, StorageKind};
+use crate::types::{Index, Instant, NodeId, ProgramVersion, Settings, StorageKind};
 
 /// The bytes of log that a memory-only leader applies between two reports of what all members hold. A log of
 /// this size stays in the caches of a processor.
 const REPLICATED_EVERY_BYTES: u64 = 256 << 10;
 
+/// The same with a disk, unless snapshots are frequent. So a quiet store keeps its whole log, from which a new member
+/// gets the history for watches.
+const REPLICATED_EVERY_BYTES_ON_DISK: u64 = 2 << 20;
+
 /// What this node has last reported to the other members.
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(in crate::engine) struct Announced {
     /// The disk of this node is full.
     disk_full: bool,
@@ -22,11 +26,28 @@ pub(in crate::engine) struct Announced {
     watched_at: Instant,
     /// The last entry that this leader has reported as held by all members.
     replicated_up_to: Index,
-    /// The total bytes of applied log when this node last checked what all members hold.
-    applied_bytes_at_check: u64,
+    /// The total bytes of applied log at which this node next checks what all members hold.
+    next_check_at_bytes: u64,
+    /// The bytes of applied log between two checks.
+    check_every_bytes: u64,
 }
 
 impl Announced {
+    pub(in crate::engine) fn new(settings: &Settings) -> Announced {
+        let check_every_bytes = match settings.storage {
+            StorageKind::Memory => REPLICATED_EVERY_BYTES,
+            StorageKind::Disk => REPLICATED_EVERY_BYTES_ON_DISK.min(settings.compact_every / 4),
+        };
+        Announced {
+            disk_full: false,
+            watching: false,
+            watched_at: Instant::ZERO,
+            replicated_up_to: Index(0),
+            next_check_at_bytes: check_every_bytes,
+            check_every_bytes,
+        }
+    }
+
     /// Notifies the members when the disk of this node becomes full, and when it has room again. Returns
     /// `true` if it has notified them.
     pub(in crate::engine) fn report_room(&mut self, is_full: bool, transport: &mut Transport) -> bool {
@@ -59,24 +80,26 @@ impl Announced {
         }
     }
 
-    /// Reports from time to time up to which entry all members hold the log, if this node is a memory-only
-    /// leader, and returns that index. No member ever needs these entries again: a process that restarts has
-    /// lost everything, and gets a snapshot.
+    /// Returns `true` from time to time, when a leader should call [`Announced::report_replicated`].
     #[inline]
+    pub(in crate::engine) fn take_due_check(&mut self, raft: &Raft) -> bool {
+        let applied_bytes = raft.log().total_taken_bytes();
+        let is_due = applied_bytes >= self.next_check_at_bytes;
+        if is_due {
+            self.next_check_at_bytes = applied_bytes + self.check_every_bytes;
+        }
+        is_due
+    }
+
+    /// Reports up to which entry all members hold the log, if this node leads, and returns that index. No member
+    /// ever needs these entries again: after a restart it has them on its disk, or has lost everything and gets a
+    /// snapshot.
     pub(in crate::engine) fn report_replicated(
         &mut self,
         raft: &Raft,
         transport: &mut Transport,
     ) -> Option<Index> {
-        let applied_bytes = raft.log().total_taken_bytes();
-        if applied_bytes - self.applied_bytes_at_check < REPLICATED_EVERY_BYTES {
-            return None;
-        }
-        self.applied_bytes_at_check = applied_bytes;
-        let up_to = raft.held_by_all()?;
-        if up_to <= self.replicated_up_to || raft.storage() != StorageKind::Memory {
-            return None;
-        }
+        let up_to = raft.held_by_all().filter(|up_to| *up_to > self.replicated_up_to)?;
         self.replicated_up_to = up_to;
         transport.send_to_all(|| Service::Replicated { up_to });
         Some(up_to)

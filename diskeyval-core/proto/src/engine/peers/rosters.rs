@@ -17,6 +17,9 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// The time without progress after which a rotation stands still.
 const STANDSTILL_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// How long after the last observer the log stays in memory, in case one returns.
+const OBSERVER_RETURNS_WITHIN: Duration = Duration::from_secs(3600);
+
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct Rosters {
     /// The roster that this node has last sent.
@@ -25,6 +28,8 @@ pub(in crate::engine) struct Rosters {
     peers: SmallMap<NodeId, Roster>,
     /// When this node next checks whether its roster has changed.
     next_report_at: Instant,
+    /// When a roster last listed an observer.
+    observed_at: Option<Instant>,
     rotation: Rotation,
 }
 
@@ -65,11 +70,19 @@ impl Rosters {
             transport.send_to_all(|| Service::Roster(roster.clone()));
             self.own = roster;
         }
+        if self.peers.values().chain([&self.own]).any(|roster| !roster.observers.is_empty()) {
+            self.observed_at = Some(now);
+        }
         let rosters = self.peers.values().chain([&self.own]);
         let lists = rosters.flat_map(|roster| {
             roster.observers.iter().map(|(_, description)| &description.secrets).chain([&roster.secrets])
         });
         self.rotation.update(lists, now);
+    }
+
+    /// Returns `true` if any member has had an observer within [`OBSERVER_RETURNS_WITHIN`].
+    pub(in crate::engine) fn had_observers_lately(&self, now: Instant) -> bool {
+        self.observed_at.is_some_and(|at| now.since(at) < OBSERVER_RETURNS_WITHIN)
     }
 
     pub(in crate::engine) fn secrets_of(&self, peer: &NodeId) -> Vec<String> {

@@ -13,7 +13,7 @@ pub(in crate::engine) fn check_reserve(
     limits: &Limits,
     payload_bytes: usize,
 ) -> Result<(), WriteRejection> {
-    let is_log_full = raft.log().bytes() + payload_bytes + OVERHEAD > limits.log_bytes;
+    let is_log_full = raft.log().stored_bytes() + payload_bytes + OVERHEAD > limits.log_bytes;
     mutate!(is_log_full, LogUnbounded => false);
     if is_log_full { Err(WriteRejection::LogFull) } else { check_disks(raft) }
 }
@@ -26,7 +26,7 @@ pub(in crate::engine) fn check_room(
 ) -> Result<(), WriteRejection> {
     let log = raft.log();
     let size = payload_bytes + OVERHEAD;
-    let is_log_full = log.bytes() + size > limits.log_bytes - limits.log_bytes / 64;
+    let is_log_full = log.stored_bytes() + size > limits.log_bytes - limits.log_bytes / 64;
     mutate!(is_log_full, LogUnbounded => false);
     // Followers can commit entries faster than the disk of the leader takes them.
     let unfinished = log.untaken_bytes().max(raft.store().queued_bytes());

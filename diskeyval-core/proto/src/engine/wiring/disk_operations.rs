@@ -70,6 +70,10 @@ impl Engine {
             // Until the installation ends, the durable snapshot and the base of the log in memory may differ.
             return;
         }
+        // Entries that only the corrupted log has must be in a snapshot first. `snapshot/compaction.rs` writes one.
+        if !self.raft.store().is_repairing() || !self.raft.can_rewrite_log() {
+            return;
+        }
         let log_bytes = self.raft.log().bytes();
         if self.raft.store_mut().needs_rewriting(log_bytes) {
             self.raft.rewrite_log();

@@ -106,7 +106,7 @@ impl Engine {
             recovery: Recovery::default(),
             admission: Admission::default(),
             reported: Reported::default(),
-            announced: Announced::default(),
+            announced: Announced::new(settings),
             disk: Disk::default(),
             phase: Phase::Serving,
             effects: VecDeque::new(),

@@ -18,8 +18,8 @@ use crate::raft::{LevelError, ReconfigureError, Requester, TransferError};
 use crate::requests::{AdminAction, AdminError, Route, check_size, check_voters};
 use crate::transport::{Service, WriteRejection};
 use crate::types::{
-    CloseReason, Configuration, Content, Entry, Index, MemberChange, NodeId, Owner, Payload, Refusal, Term,
-    Write,
+    CloseReason, Configuration, Content, Entry, Index, MemberChange, NodeId, Owner, Payload, Refusal,
+    StorageKind, Term, Write,
 };
 
 /// The longest reason that a leader can give, in characters.
@@ -463,7 +463,10 @@ impl Engine {
         {
             self.revision_ages.add(applied, self.now);
         }
-        if let Some(up_to) = self.announced.report_replicated(&self.raft, &mut self.transport) {
+        if self.announced.take_due_check(&self.raft)
+            && !self.may_observer_return()
+            && let Some(up_to) = self.announced.report_replicated(&self.raft, &mut self.transport)
+        {
             self.shorten_log(up_to);
         }
     }
@@ -489,9 +492,14 @@ impl Engine {
             .transport
             .discovery()
             .is_some_and(|replicas| replicas.targets.len() > replicas.member_addresses().count());
-        if !may_have_observers {
+        if !may_have_observers && !self.may_observer_return() {
             self.snapshots.shorten_log(up_to);
         }
+    }
+
+    /// Returns `true` if an observer with a disk may be away, and need the log when it returns. Discovery may not list it meanwhile.
+    fn may_observer_return(&self) -> bool {
+        self.settings.storage == StorageKind::Disk && self.rosters.had_observers_lately(self.now)
     }
 
     /// Records whether the disk of a peer is full, and reports a change.

@@ -10,6 +10,7 @@ use crate::engine::disk::damaged::{NextIncarnation, take_reset_permission};
 use crate::engine::disk::opening::{Opener, new_storage_identity};
 use crate::engine::own::Phase;
 use crate::engine::parts::parts;
+use crate::engine::peers::announced::Announced;
 use crate::io::{Effect, Event};
 use crate::kv::Machine;
 use crate::mutants::{Mutant, is};
@@ -98,7 +99,7 @@ impl Engine {
         self.snapshots.wake(self.now);
         self.reported.restart();
         self.admission = Default::default();
-        self.announced = Default::default();
+        self.announced = Announced::new(settings);
         self.revision_ages = Default::default();
         self.peer_facts = Default::default();
         self.rosters = Default::default();

@@ -1,6 +1,6 @@
 //! Scrubbing: reads all files again and again, slowly, and repairs corruption from memory.
 //!
-//! Whatever is corrupted, the node still has the state and the entries after the snapshot in memory. So it
+//! Whatever is corrupted, the node still has the state, and the entries that it has not applied, in memory. So it
 //! writes a new snapshot, and a new segment with all entries after that. The superblock then no longer names
 //! the former files, and the corrupted one is quarantined. The superblock itself is repaired in place.
 
@@ -206,6 +206,11 @@ impl Wal {
     /// Returns corruption that was not reported yet.
     pub(in crate::store) fn take_corruption(&mut self) -> Option<Damage> {
         self.scrub.unreported.take()
+    }
+
+    /// Returns whether a segment or the snapshot is corrupted, and not replaced yet.
+    pub(in crate::store) fn is_repairing(&self) -> bool {
+        self.scrub.rot.is_some()
     }
 
     /// Returns whether the snapshot is corrupted, so that a new one is needed.
