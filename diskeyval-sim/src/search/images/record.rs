@@ -186,7 +186,7 @@ impl Trio<Recorder> {
         self.witness.recording.moves.push(Move::Rot(file, at));
         self.witness.rotten = Some(file);
         self.witness.count("rot");
-        self.until("what has rotted is healed", 60_000, |trio| {
+        self.until("what has rotted is healed", 90_000, |trio| {
             // Corrupted files are quarantined, except for the superblock, whose slots are both rewritten.
             trio.nodes[0].directory.content(file).is_none_or(|content| {
                 let mut slots = content.chunks(4096).zip(rotten.chunks(4096));

@@ -421,7 +421,7 @@ fn corruption_is_repaired_while_a_node_runs() {
             node.advance(Duration::from_secs(10));
             let Some(bytes) = node.folder.files.get_mut(&file) else { continue };
             bytes[at] ^= 4;
-            node.advance(Duration::from_secs(10));
+            node.advance(Duration::from_secs(70));
             node.set("c", 10).expect("a write");
             let aside = node.folder.aside.len();
             let healed = node.events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();

@@ -21,6 +21,9 @@ use crate::types::{Damage, FileName, Index, Instant};
 /// The pause between two reads.
 const PAUSE: Duration = Duration::from_secs(1);
 
+/// The least time from the beginning of one pass over all files to that of the next.
+const PASS_INTERVAL: Duration = Duration::from_secs(60);
+
 /// How long to wait with the repair if there is no space for it. An attempt briefly uses up all free space.
 const HEAL_PAUSE: Duration = Duration::from_secs(60);
 
@@ -32,6 +35,8 @@ const WINDOW: u64 = 256 << 10;
 pub(super) struct Scrub {
     place: Place,
     next_at: Instant,
+    /// When the present pass has read its first piece.
+    pass_began_at: Instant,
     asked: bool,
     /// The corruption of a segment or snapshot that is not repaired yet. The scrub pauses meanwhile.
     rot: Option<Damage>,
@@ -57,6 +62,7 @@ impl Scrub {
         Scrub {
             place: Place::Superblock,
             next_at: now + PAUSE,
+            pass_began_at: now,
             asked: false,
             rot: None,
             unreported: None,
@@ -105,11 +111,17 @@ impl Wal {
         let DiskDone::Read(bytes) = done else { return };
         let place = core::mem::replace(&mut self.scrub.place, Place::Superblock);
         let next = match place {
-            Place::Superblock => Ok(self.look_at_slots(&bytes)),
+            Place::Superblock => {
+                self.scrub.pass_began_at = self.now;
+                Ok(self.look_at_slots(&bytes))
+            }
             Place::Segment { number, at, len } => self.look_at_segment(number, at, len, &bytes),
             Place::Snapshot(number, reader) => self.look_at_snapshot(number, reader, bytes),
         };
         match next {
+            Ok(Place::Superblock) => {
+                self.scrub.next_at = self.scrub.next_at.max(self.scrub.pass_began_at + PASS_INTERVAL);
+            }
             Ok(place) => self.scrub.place = place,
             Err(damage) => {
                 self.scrub.rot = Some(damage.clone());
