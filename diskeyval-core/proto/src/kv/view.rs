@@ -3,6 +3,8 @@
 mod lent;
 
 use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::ops::ControlFlow;
 use core::time::Duration;
 
 use bytes::Bytes;
@@ -17,8 +19,8 @@ use lent::Lent;
 /// data.
 ///
 /// A node packs pairs of less than 256 bytes. [`get`](View::get), [`range`](View::range) and [`iter`](View::iter) copy each such pair
-/// that they return, and the view keeps the copy until it is dropped: about 120 bytes besides key and value. [`scan`](View::scan)
-/// keeps nothing, and so suits a walk over a large store.
+/// that they return, and the view keeps the copy until it is dropped: about 120 bytes besides key and value. To walk over many
+/// keys, use [`for_each`](View::for_each), which copies and keeps nothing.
 #[doc(alias = "snapshot")]
 #[derive(Clone, Debug, Hash)]
 pub struct View {
@@ -148,7 +150,7 @@ impl View {
     }
 
     /// Returns for each key how often it is known to have been deleted after a revision. Old deletions are forgotten.
-    pub(crate) fn count_deletions(&self, keys: &[&[u8]], since: u64) -> alloc::vec::Vec<usize> {
+    pub(crate) fn count_deletions(&self, keys: &[&[u8]], since: u64) -> Vec<usize> {
         self.deletions.count_since(keys, since)
     }
 
@@ -173,7 +175,36 @@ impl View {
         self.map.nth(before + position).map(|pair| pair.key().to_bytes()).filter(|key| range.contains(key))
     }
 
+    /// Calls `each` with key, value and revision of each pair in a range, sorted by the bytes of the keys, until it returns
+    /// [`ControlFlow::Break`].
+    ///
+    /// This is the quickest way to walk over many keys: it allocates nothing for a pair, and the view keeps no copies.
+    ///
+    /// ```
+    /// # use diskeyval_proto as diskeyval_core;
+    /// # fn example(view: &diskeyval_core::View) {
+    /// use core::ops::ControlFlow;
+    /// use diskeyval_core::KeyRange;
+    ///
+    /// let mut bytes = 0;
+    /// view.for_each(&KeyRange::prefix("user/"), |key, value, _revision| {
+    ///     bytes += key.len() + value.len();
+    ///     ControlFlow::Continue(())
+    /// });
+    /// # }
+    /// ```
+    #[doc(alias = "walk")]
+    pub fn for_each(&self, range: &KeyRange, mut each: impl FnMut(&[u8], &[u8], u64) -> ControlFlow<()>) {
+        let mut joined_key = Vec::new();
+        for (key, found) in self.pairs(range) {
+            if each(key.join(&mut joined_key), found.value, found.revision).is_break() {
+                return;
+            }
+        }
+    }
+
     /// Returns the keys of a range with their values, sorted by the bytes of the keys. The iterator goes in both directions.
+    /// [`for_each`](View::for_each) is several times quicker.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -190,7 +221,7 @@ impl View {
         self.map_range(range).map(|pair| self.lent.lend(pair))
     }
 
-    /// Returns all keys with their values, sorted by the bytes of the keys.
+    /// Returns all keys with their values, sorted by the bytes of the keys. [`for_each`](View::for_each) is several times quicker.
     pub fn iter(&self) -> impl Iterator<Item = (&Bytes, &Versioned)> {
         self.map.iter().map(|pair| self.lent.lend(pair))
     }
@@ -247,7 +278,7 @@ mod tests {
     #[test]
     fn a_view_copies_a_packed_pair_once() {
         let view = packed(5_000);
-        let all: alloc::vec::Vec<_> = view.iter().collect();
+        let all: Vec<_> = view.iter().collect();
         assert!(all.iter().map(|(_, found)| found.revision).eq(0..5_000));
         for ((key, found), (same, _)) in all.iter().rev().zip(view.range(&KeyRange::all()).rev()) {
             assert_eq!(key[3..], found.value);
@@ -255,6 +286,28 @@ mod tests {
                 core::ptr::eq(*key, same) && view.get(key).is_some_and(|again| core::ptr::eq(again, *found))
             );
         }
+    }
+
+    #[test]
+    fn a_walk_sees_what_a_range_returns_keeps_nothing_and_can_stop() {
+        let mut view = packed(5_000);
+        view.map
+            .set(&"key02500/large".into(), &Versioned { value: alloc::vec![7; 1000].into(), revision: 9 });
+        let walk = |range: &KeyRange, limit: usize| {
+            let mut seen = Vec::new();
+            view.for_each(range, |key, value, revision| {
+                let value = Bytes::copy_from_slice(value);
+                seen.push((Bytes::copy_from_slice(key), Versioned { value, revision }));
+                if seen.len() == limit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            });
+            seen
+        };
+        for range in [KeyRange::all(), KeyRange::prefix("key025"), KeyRange::prefix("none")] {
+            let (seen, other) = (walk(&range, usize::MAX), view.clone());
+            assert!(seen.iter().map(|(key, found)| (key, found)).eq(other.range(&range)));
+        }
+        assert_eq!(walk(&KeyRange::all(), 3).len(), 3);
+        assert!(view.lent.is_empty());
     }
 
     #[test]
