@@ -117,6 +117,24 @@ impl Common {
         seats.map(|(entry, members)| Configuration::Seats(*entry, members)).chain(by_name)
     }
 
+    /// Drops the priority, address and version of each node that is neither linked nor a possible member. With discovery, each
+    /// new replica has a new id.
+    pub(super) fn forget_former_members(&mut self) {
+        let possible: Vec<Configuration<'_>> = self.possible_configurations().collect();
+        let is_former = |id: &&NodeId| {
+            **id != self.id
+                && !self.peers.links.contains_key(*id)
+                && !possible.iter().any(|members| members.has_member(id))
+        };
+        let known = self.peers.versions.keys().chain(self.known.announced.keys());
+        let former: Vec<NodeId> = known.filter(is_former).cloned().collect();
+        for id in &former {
+            self.preference.priorities.remove(id);
+            self.known.announced.remove(id);
+            self.peers.versions.remove(id);
+        }
+    }
+
     /// Returns the configuration whose votes elect a leader.
     pub(super) fn electorate(&self) -> Configuration<'_> {
         let electorate = self.configuration();

@@ -239,6 +239,14 @@ impl Raft {
         };
     }
 
+    /// Drops what this node knows about former members. Call this when a membership is applied.
+    pub(crate) fn forget_former_members(&mut self) {
+        self.common.forget_former_members();
+        if let Role::Leader(leader) = &mut self.role {
+            leader.old_incarnation_contact.retain(|id, _| self.common.peers.versions.contains_key(id));
+        }
+    }
+
     /// Handles a new link to a member.
     pub(crate) fn link_up(&mut self, peer: &NodeId, incarnation: Incarnation) {
         self.common.set_peer_incarnation(peer, incarnation);

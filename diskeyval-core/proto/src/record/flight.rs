@@ -3,6 +3,9 @@
 //! It has two rings. The detail ring gets every message, request and disk operation, and covers seconds under full load. The
 //! history ring gets rare events: roles, votes, links, statuses, and slow operations. It covers about an hour.
 //!
+//! A note names the other node of a message by one byte. After 256 nodes, a new one takes the number of the node that has been gone
+//! for longest, and the rings drop what is as old as the last message of that node.
+//!
 //! No note has a hash of keys or values either, not even a salted one: a reader could test guesses against it. XXH3 hides no salt
 //! from a reader who knows one key, and equal hashes would show which requests have that key.
 
@@ -114,6 +117,8 @@ struct Rings {
     now: Micros,
     detail: Ring,
     history: Ring,
+    /// For each index in `peers`: when a note has last named it, or a connection to that node has opened.
+    peer_used_at: Vec<Micros>,
     disk: DiskTimer,
     /// Answers of this turn that are not noted yet.
     answered: Option<(RequestStart, Verdict, u32)>,
@@ -146,6 +151,7 @@ impl FlightRecorder {
                 now,
                 detail,
                 history,
+                peer_used_at: Vec::new(),
                 disk: DiskTimer::default(),
                 answered: None,
                 slowest: [(0, 0); 2],
@@ -219,12 +225,36 @@ impl FlightRecorder {
 
     fn opened(&mut self, who: &Identity) -> Option<Remote> {
         let Identity::Node(node) = who else { return Some(Remote::Client(VecDeque::new())) };
-        let known = self.peers.iter().position(|peer| peer == node);
-        let index = u8::try_from(known.unwrap_or(self.peers.len())).ok()?;
-        if known.is_none() {
-            self.peers.push(node.clone());
+        let index = match self.peers.iter().position(|peer| peer == node) {
+            Some(known) => known,
+            None if self.peers.len() <= usize::from(u8::MAX) => {
+                self.peers.push(node.clone());
+                self.rings.peer_used_at.push(0);
+                self.peers.len() - 1
+            }
+            None => self.replace_oldest_peer(node)?,
+        };
+        self.rings.peer_used_at[index] = self.rings.now;
+        u8::try_from(index).ok().map(Remote::Node)
+    }
+
+    /// Gives a node the index of the peer that has been gone for longest. Returns `None` if all peers are connected.
+    #[cold]
+    fn replace_oldest_peer(&mut self, node: &NodeId) -> Option<usize> {
+        let mut is_connected = alloc::vec![false; self.peers.len()];
+        for remote in self.streams.all() {
+            if let Remote::Node(index) = remote {
+                is_connected[usize::from(*index)] = true;
+            }
         }
-        Some(Remote::Node(index))
+        let Rings { peer_used_at, detail, history, .. } = &mut self.rings;
+        let unused = (0..self.peers.len()).filter(|index| !is_connected[*index]);
+        let oldest = unused.min_by_key(|index| peer_used_at[*index])?;
+        detail.drop_until(peer_used_at[oldest]);
+        history.drop_until(peer_used_at[oldest]);
+        let former = core::mem::replace(&mut self.peers[oldest], node.clone());
+        self.hosts.remove(&former);
+        Some(oldest)
     }
 
     fn event(&mut self, event: &Event) {
@@ -409,6 +439,7 @@ impl Rings {
             Remote::Client(writes) => return self.client_message(writes, direction, frame_head),
         };
         let Some(frame) = Frame::parse_head(frame_head.head) else { return };
+        self.peer_used_at[usize::from(peer)] = self.now;
         let message = Message::of(peer, &frame, frame_head);
         let note = if direction == Direction::In { Note::Received(message) } else { Note::Sent(message) };
         match frame {

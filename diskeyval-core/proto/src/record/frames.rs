@@ -43,6 +43,11 @@ impl<T> Streams<T> {
         self.0.insert(conn, (about, Default::default()));
     }
 
+    /// Returns the state of each open connection.
+    pub(super) fn all(&self) -> impl Iterator<Item = &T> {
+        self.0.values().map(|(about, _)| about)
+    }
+
     /// Calls `each` for the messages that an input brings.
     #[inline]
     pub(super) fn input(&mut self, input: &Input, each: impl FnMut(&mut T, FrameHead<'_>)) {

@@ -130,20 +130,32 @@ impl FlightRecording {
             .filter_map(|note| if let Note::Event(text) = note { text.split_once(RUNS_ON) } else { None })
     }
 
-    /// Adds another recording of the same process run.
+    /// Adds another recording of the same process run. A recording names at most 256 other nodes, so the earlier one loses its
+    /// notes around the messages of nodes that the later one no longer names.
     ///
     /// # Errors
     /// Returns `other` if it belongs to another process run.
     #[expect(clippy::result_large_err, reason = "the caller keeps it")]
     pub fn merge(&mut self, mut other: FlightRecording) -> Result<(), FlightRecording> {
-        let is_prefix = self.peers.iter().zip(&other.peers).all(|(ours, theirs)| ours == theirs);
-        if self.run != other.run || !is_prefix {
+        if self.run != other.run {
             return Err(other);
         }
         if (other.at, other.peers.len()) > (self.at, self.peers.len()) {
             core::mem::swap(self, &mut other);
         }
-        self.peers.extend(other.peers.into_iter().skip(self.peers.len()));
+        self.peers.extend(other.peers.iter().skip(self.peers.len()).cloned());
+        let names_former_peer = |(_, note): &(u64, Note)| match note {
+            Note::Received(message) | Note::Sent(message) => {
+                self.peers.get(usize::from(message.peer)) != other.peers.get(usize::from(message.peer))
+            }
+            _ => false,
+        };
+        if !self.peers.starts_with(&other.peers) {
+            for chunks in [&mut other.detail, &mut other.history] {
+                chunks
+                    .retain(|_, chunk| !ring::read(chunk).unwrap_or_default().iter().any(names_former_peer));
+            }
+        }
         for (later, earlier) in [(&mut self.detail, other.detail), (&mut self.history, other.history)] {
             for (number, chunk) in earlier {
                 // The last chunk of each recording has grown since.

@@ -53,11 +53,27 @@ impl Ring {
             self.held += memory;
             self.full.push_back((full.into(), memory));
         }
-        while self.held + size > self.limit
-            && let Some((_, memory)) = self.full.pop_front()
-        {
+        while self.held + size > self.limit && !self.full.is_empty() {
+            self.drop_oldest();
+        }
+    }
+
+    fn drop_oldest(&mut self) {
+        if let Some((_, memory)) = self.full.pop_front() {
             self.held -= memory;
             self.dropped += 1;
+        }
+    }
+
+    /// Drops each chunk that has a note from the time `at`, or from an earlier time.
+    pub(super) fn drop_until(&mut self, at: Micros) {
+        let is_early =
+            |chunk: &[u8]| postcard::take_from_bytes::<Micros>(chunk).is_ok_and(|(first, _)| first <= at);
+        if is_early(&self.open) {
+            self.next_chunk();
+        }
+        while self.full.front().is_some_and(|(chunk, _)| is_early(chunk)) {
+            self.drop_oldest();
         }
     }
 

@@ -163,6 +163,7 @@ impl Engine {
         if let Some(entry) = self.raft.configuration_at(self.state.kv.applied()) {
             self.transport.set_members(entry.index, members.clone());
         }
+        self.raft.forget_former_members();
         self.snapshots.on_members_applied(&self.own.id, &self.raft, &self.state.kv);
         let is_named = members.admits(&self.own.id, self.own.incarnation);
         if self.admission.admitted && !is_named {
