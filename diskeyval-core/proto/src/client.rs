@@ -284,6 +284,7 @@ impl TakeTurns for ClientEngine {
             Input::Dropped { ticket } => self.requests.dropped(ticket),
             // It reports no changes, and has no directory and no keys.
             Input::Memory(_)
+            | Input::MemoryLimit(_)
             | Input::Volume(_)
             | Input::Date(_)
             | Input::Secrets(_)

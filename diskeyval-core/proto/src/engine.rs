@@ -334,6 +334,7 @@ impl Engine {
             Input::Listen { changes } => self.reported.listening = changes,
             Input::Dropped { ticket } => self.requests.dropped(ticket),
             Input::Memory(usage) => self.on_memory_report(usage),
+            Input::MemoryLimit(bytes) => self.on_memory_limit(bytes),
             Input::Volume(bytes) => self.disk.volume = Some(bytes),
             Input::Date(date) => self.recovery.date = Some(date),
             Input::Secrets(secrets) => self.own.description.secrets = secrets,

@@ -129,6 +129,7 @@ extend!(EngineExt for Engine {
     fn queued_for_observers(&self) -> usize { self.queued_for_observers() }
     fn touched(&self) -> u64 { self.touched() }
     fn memory_bytes(&self) -> Option<usize> { self.memory_bytes() }
+    fn is_memory_configured(&self) -> bool { self.is_memory_configured() }
     fn allow_client(&mut self, access: ClientAccess) { self.allow_client(access) }
     fn local_state(&self) -> LocalState { self.local_state() }
 });
@@ -185,6 +186,7 @@ extend!(RequestExt for Request {
 });
 
 extend!(SettingsExt for Settings {
+    fn follow_memory_limit(&mut self, given: &Limits) { self.follow_memory_limit(given) }
     fn apply_later(&mut self) { self.applies_later = true }
     fn set_listener(&mut self, bound: core::net::SocketAddr, advertised: Option<crate::Address>) { self.listener = Some((bound, advertised)) }
     fn listener(&self) -> Option<&(core::net::SocketAddr, Option<crate::Address>)> { self.listener.as_ref() }

@@ -110,6 +110,9 @@ pub enum Input {
     /// The fingerprints of the secrets that this node trusts, for its status.
     #[doc(hidden)]
     Secrets(Vec<String>),
+    /// The memory that the process may use, in bytes: once at the start, and again whenever that changes.
+    #[doc(hidden)]
+    MemoryLimit(usize),
 }
 
 /// The side that opened a connection.

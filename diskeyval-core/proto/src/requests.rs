@@ -181,6 +181,11 @@ impl PendingRequests {
         }
     }
 
+    /// Takes the limits that follow from another amount of memory. Pending requests stay.
+    pub(crate) fn set_limits(&mut self, limits: &Limits) {
+        self.limits.clone_from(limits);
+    }
+
     pub(crate) fn write(&mut self, ticket: impl Into<Asker>, command: Command, deadline: Instant) {
         self.add_write(Purpose::Asked(ticket.into()), command.into(), deadline);
     }

@@ -18,7 +18,7 @@ use crate::io::Answer;
 use crate::kv::{Machine, Snapshot};
 use crate::raft::{Base, Raft, SnapshotMessage};
 use crate::requests::PendingRequests;
-use crate::types::{Asker, CloseReason, Deadline, Index, Instant, NodeId, Refusal, Settings, Timer};
+use crate::types::{Asker, CloseReason, Deadline, Index, Instant, Limits, NodeId, Refusal, Settings, Timer};
 pub(crate) use allowance::Allowance;
 use catch_up::CatchUps;
 use compaction::Compaction;
@@ -70,6 +70,12 @@ impl Snapshots {
             installing: None,
             is_for_observer: false,
         }
+    }
+
+    /// Takes another limit of the log.
+    pub(crate) fn set_limits(&mut self, limits: &Limits) {
+        self.compaction.set_limits(limits);
+        self.catch_ups.set_limits(limits);
     }
 
     /// Continues from the snapshot that was read at the start.

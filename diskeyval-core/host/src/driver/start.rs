@@ -144,8 +144,10 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     if let Some(discovery) = &mut config.discovery {
         discovery.host_name = discovery.host_name.take().or_else(host_name);
     }
-    config.limits = with_memory(&config.limits);
+    let given_limits = config.limits.clone();
+    config.limits = with_memory(&given_limits);
     let mut settings = config.validate()?;
+    settings.follow_memory_limit(&given_limits);
     settings.apply_later();
     settings.set_listener(local_addr, config.advertise.clone());
     let (renewal, policy) = Renewal::begin(config)?;

@@ -193,7 +193,9 @@ impl<R: Requester> Turns<R> {
         let engine = engine.into();
         let recorders = Recorders::none(node.clone());
         Turns {
-            memory: engine.as_node().and_then(|node| MemoryGauge::new(node.memory_bytes()?)),
+            memory: engine
+                .as_node()
+                .and_then(|node| MemoryGauge::new(node.memory_bytes()?, node.is_memory_configured())),
             event_log: EventLog::new(node.clone()),
             resolver: None,
             time: TimeSource::System(recorders.clock().clone()),
@@ -308,7 +310,10 @@ impl<R: Requester> Turns<R> {
             }
             feed(input);
         }
-        if let Some(usage) = self.memory.as_mut().and_then(|gauge| gauge.poll(now)) {
+        if let Some((new_limit, usage)) = self.memory.as_mut().and_then(|gauge| gauge.poll(now)) {
+            if let Some(bytes) = new_limit {
+                feed(Input::MemoryLimit(bytes));
+            }
             feed(Input::Memory(usage));
         }
         if let Some(bytes) = self.directory.as_ref().and_then(|directory| directory.volume.take()) {

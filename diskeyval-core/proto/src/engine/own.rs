@@ -38,7 +38,10 @@ impl Own {
 /// The options that the engine itself uses.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct EngineSettings {
+    /// The limits in force. They follow the memory of the process (`wiring/memory_limit.rs`).
     pub(super) limits: Limits,
+    /// The limits as the user gave them, if the others follow the memory.
+    pub(super) given_limits: Option<Limits>,
     pub(super) election_timeout: Duration,
     pub(super) heartbeat: Duration,
     pub(super) storage: StorageKind,
@@ -52,6 +55,7 @@ impl EngineSettings {
     pub(super) fn new(settings: &Settings) -> EngineSettings {
         EngineSettings {
             limits: settings.limits.clone(),
+            given_limits: settings.given_limits.clone(),
             election_timeout: settings.election_timeout,
             heartbeat: settings.heartbeat,
             storage: settings.storage,

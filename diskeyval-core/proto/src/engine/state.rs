@@ -14,6 +14,7 @@ use crate::io::{Answer, Watched};
 use crate::kv::{Applied, Journal, JournalScope, Machine, View};
 use crate::raft::Raft;
 use crate::requests::{PendingRequests, PendingWatch, Wanted, Watches};
+use crate::transport::Transport;
 use crate::types::{Asker, Content, Index, Instant, Limits, Payload, Refusal, Write};
 use memory::Memory;
 use quota::Quota;
@@ -49,6 +50,8 @@ pub(super) struct State {
     pub(super) memory: Memory,
     /// The maximum bytes of updates of one entry that stay in a history that is too small for them.
     max_update_bytes: usize,
+    /// The limit `bufferBytes`, once it has changed with the memory.
+    new_buffer_bytes: Option<usize>,
 }
 
 impl State {
@@ -63,13 +66,23 @@ impl State {
             quota: Quota::new(limits),
             memory: Memory::default(),
             max_update_bytes: limits.largest_updates(),
+            new_buffer_bytes: None,
         }
+    }
+
+    /// Takes the limits that follow from another amount of memory.
+    pub(super) fn set_limits(&mut self, limits: &Limits, transport: &mut Transport) {
+        self.watches.history.set_max_bytes(limits.history_bytes);
+        self.journal_bytes = limits.buffer_bytes / 2;
+        self.new_buffer_bytes = Some(limits.buffer_bytes);
+        self.quota.set_limits(limits, transport);
     }
 
     /// Returns a view of all keys, at this node's estimate of the present time.
     pub(super) fn view(&self) -> View {
         let mut view = self.kv.view_at(self.clock.time());
         view.usage.quota = self.quota.of_cluster().unwrap_or(0);
+        view.usage.new_buffer_bytes = self.new_buffer_bytes;
         view
     }
 

@@ -27,6 +27,7 @@ mod disk_operations;
 mod inspect;
 mod lifecycle;
 pub(super) mod local_reads;
+mod memory_limit;
 mod memory_reports;
 mod messages;
 mod periodic_checks;

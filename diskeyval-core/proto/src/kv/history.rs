@@ -64,6 +64,15 @@ impl History {
         self.bytes
     }
 
+    /// Changes the limit, and removes the oldest updates if all take more.
+    pub(crate) fn set_max_bytes(&mut self, max_bytes: usize) {
+        self.max_bytes = max_bytes;
+        if self.bytes > max_bytes {
+            self.trim();
+            self.updates.shrink_to_fit();
+        }
+    }
+
     /// Records that the entry at this index is being applied.
     pub(crate) fn begin_entry(&mut self, index: Index) {
         self.follow(Index(index.0.saturating_sub(1)));

@@ -41,6 +41,8 @@ pub struct Usage {
     pub bytes: usize,
     /// The quota of the cluster, or 0 if there is none.
     pub quota: usize,
+    /// The limit `bufferBytes`, if it has changed since the start of the node.
+    pub new_buffer_bytes: Option<usize>,
     /// The node is still loading its keys, so any key may be missing.
     pub is_incomplete: bool,
     /// The bytes that changes had replaced when the view was taken.

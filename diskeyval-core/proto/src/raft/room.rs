@@ -117,6 +117,11 @@ impl Leader {
 }
 
 impl Raft {
+    /// Changes the limit `logBytes`.
+    pub(crate) fn set_log_limit(&mut self, bytes: usize) {
+        self.common.settings.log_bytes = bytes;
+    }
+
     /// Records that the disk of a member is full, or has room again.
     pub(crate) fn set_peer_disk_full(&mut self, peer: &NodeId, is_full: bool) {
         if is_full && self.common.peers.links.contains_key(peer) {

@@ -51,6 +51,8 @@ pub(super) enum Record<'i> {
     Volume(u64),
     Date(Duration),
     Secrets(Vec<String>),
+    /// Since version 6.
+    MemoryLimit(usize),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -116,6 +118,7 @@ impl<'i> Record<'i> {
             Input::Listen { changes } => Record::Listen(*changes),
             Input::Dropped { ticket } => Record::Dropped(*ticket),
             Input::Memory(usage) => Record::Memory(*usage),
+            Input::MemoryLimit(bytes) => Record::MemoryLimit(*bytes),
             Input::Volume(bytes) => Record::Volume(*bytes),
             Input::Date(date) => Record::Date(*date),
             Input::Secrets(secrets) => Record::Secrets(secrets.clone()),
@@ -137,6 +140,7 @@ impl<'i> Record<'i> {
             Record::Listen(changes) => Input::Listen { changes },
             Record::Dropped(ticket) => Input::Dropped { ticket },
             Record::Memory(usage) => Input::Memory(usage),
+            Record::MemoryLimit(bytes) => Input::MemoryLimit(bytes),
             Record::Volume(bytes) => Input::Volume(bytes),
             Record::Date(date) => Input::Date(date),
             Record::Secrets(secrets) => Input::Secrets(secrets),
@@ -276,6 +280,9 @@ struct StoredSettings {
     hold_level: bool,
     clients: Vec<ClientAccess>,
     limits: Limits,
+    /// Since version 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    given_limits: Option<Limits>,
     /// Stored as [`Start::program`].
     #[serde(skip)]
     version: crate::types::ProgramVersion,

@@ -43,6 +43,10 @@ impl CatchUps {
         }
     }
 
+    pub(super) fn set_limits(&mut self, limits: &Limits) {
+        self.max_log_bytes = nearly_full(limits);
+    }
+
     /// Returns up to which entry the log can be released, `wanted` at most, if further receivers may get a frozen state
     /// that ends with `last`.
     #[inline]

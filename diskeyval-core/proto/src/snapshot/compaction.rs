@@ -17,7 +17,9 @@ use crate::kv::{Corrupted, Encoder, Machine, Snapshot};
 use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
-use crate::types::{Asker, Doubt, EntryId, Error, Fault, Index, Instant, NodeId, Settings, StorageKind};
+use crate::types::{
+    Asker, Doubt, EntryId, Error, Fault, Index, Instant, Limits, NodeId, Settings, StorageKind,
+};
 
 /// The largest part of a snapshot that one turn writes, in bytes.
 const MAX_SLICE_BYTES: usize = 256 << 10;
@@ -37,7 +39,7 @@ pub(super) struct Compaction {
     /// A snapshot is due when the log has grown by more than these bytes since the last one, and by more than
     /// `snapshot_bytes`.
     compact_every: u64,
-    /// The configured limit of the log.
+    /// The limit of the log.
     max_log_bytes: usize,
     /// The part of the log that stays after a snapshot, so that slightly lagging followers need none.
     tail_bytes: u64,
@@ -96,14 +98,11 @@ fn voters(kv: &Machine) -> Vec<NodeId> {
 
 impl Compaction {
     pub(super) fn new(settings: &Settings) -> Compaction {
-        let max_log_bytes = settings.limits.log_bytes;
-        let tail_bytes =
-            (usize::try_from(settings.compact_every).unwrap_or(usize::MAX) / 4).min(max_log_bytes / 4);
-        Compaction {
+        let mut compaction = Compaction {
             compact_every: settings.compact_every,
-            max_log_bytes,
-            tail_bytes: tail_bytes as u64,
-            long_log_bytes: (max_log_bytes / 2 + tail_bytes).min(nearly_full(&settings.limits)),
+            max_log_bytes: 0,
+            tail_bytes: 0,
+            long_log_bytes: 0,
             voters: Vec::new(),
             turn_at: None,
             snapshot_bytes: 0,
@@ -118,7 +117,18 @@ impl Compaction {
             is_held_for_follower: false,
             open_requests: Vec::new(),
             paused_until: None,
-        }
+        };
+        compaction.set_limits(&settings.limits);
+        compaction
+    }
+
+    /// Sets the sizes that follow from the limit of the log.
+    pub(super) fn set_limits(&mut self, limits: &Limits) {
+        let tail_bytes =
+            (usize::try_from(self.compact_every).unwrap_or(usize::MAX) / 4).min(limits.log_bytes / 4);
+        self.max_log_bytes = limits.log_bytes;
+        self.tail_bytes = tail_bytes as u64;
+        self.long_log_bytes = (limits.log_bytes / 2 + tail_bytes).min(nearly_full(limits));
     }
 
     /// Continues from the snapshot that was read at the start.

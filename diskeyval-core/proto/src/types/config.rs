@@ -474,6 +474,7 @@ impl Config {
             hold_level: self.hold_level,
             clients: self.clients.clone(),
             limits: limits.fitted(),
+            given_limits: None,
             version: ProgramVersion::default(),
             highest_protocol: None,
             applies_later: false,
@@ -548,6 +549,8 @@ pub struct Settings {
     pub(crate) hold_level: bool,
     pub(crate) clients: Vec<ClientAccess>,
     pub(crate) limits: Limits,
+    /// The limits as the user gave them, before they were fitted to the memory. With `None`, `limits` never change.
+    pub(crate) given_limits: Option<Limits>,
     /// The version that the node reports. The simulator and a replay set another than that of this program.
     pub(crate) version: ProgramVersion,
     /// The highest version of the protocol to speak, for tests with older programs.
@@ -590,6 +593,11 @@ impl Settings {
     /// Returns the limits.
     pub fn limits(&self) -> &Limits {
         &self.limits
+    }
+
+    /// Lets the limits follow the memory of the process, as far as `given` leaves them to their defaults.
+    pub(crate) fn follow_memory_limit(&mut self, given: &Limits) {
+        self.given_limits = Some(given.with_room_for_largest_write());
     }
 
     /// Returns `true` if the driver begins each turn when it is due.

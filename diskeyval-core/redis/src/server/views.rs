@@ -142,6 +142,9 @@ impl Server {
         }
         self.reservations.read(&view, self.now);
         self.shared.settings.quota = view.usage().quota;
+        if let Some(bytes) = view.usage().new_buffer_bytes {
+            self.shared.settings.buffer_bytes = Some(bytes);
+        }
         ids.retain(|id| self.may_use(*id, queue, &view));
         if queue == Queue::Update && self.queues.is_used(Queue::Retry) {
             // New requests would overtake the retries, and block them again.

@@ -11,6 +11,9 @@ use super::{field, limit_in, machine_memory, read, resource_limit, tightest_cgro
 /// The time between two measurements. They cause no turn of their own.
 const INTERVAL: Duration = Duration::from_millis(250);
 
+/// A search for the tightest cgroup reads several files, so only one in this many measurements begins with one.
+const MEASUREMENTS_PER_SEARCH: u8 = 4;
+
 static IS_DEDICATED: AtomicBool = AtomicBool::new(false);
 
 /// Declares that this process runs one node and nothing else. Then `memoryBytes` is a limit of the process, and not only a share.
@@ -21,27 +24,49 @@ pub fn dedicate_process() {
 #[derive(Debug)]
 pub(crate) struct MemoryGauge {
     next_at: Instant,
-    /// The most that may be resident.
-    limit: u64,
-    /// The file with the limit of the cgroup. A platform may change that limit while the process runs.
+    /// The measurements until the cgroups are searched again.
+    until_search: u8,
+    machine_bytes: u64,
+    /// The least of the memory of the machine and the resource limits.
+    fixed_limit: u64,
+    /// The configured `memoryBytes`, if the process runs nothing but the node.
+    own_limit: Option<u64>,
+    /// The file with the tightest limit of a cgroup. A platform may set or change limits while the process runs.
     cgroup: Option<PathBuf>,
+    /// The limit of the process that the last search has found.
+    found_limit: Option<u64>,
+    /// The limit of the process that the engine knows.
+    reported_limit: Option<u64>,
 }
 
 impl MemoryGauge {
-    /// Returns a gauge for a node with this `memoryBytes`, if the system tells its memory.
-    pub(crate) fn new(memory_bytes: usize) -> Option<MemoryGauge> {
-        let machine = machine_memory(read)?;
-        let own = IS_DEDICATED.load(Ordering::Relaxed).then_some(memory_bytes as u64);
+    /// Returns a gauge for a node with this `memoryBytes`, if the system tells its memory. `is_configured`: the user has set it.
+    pub(crate) fn new(memory_bytes: usize, is_configured: bool) -> Option<MemoryGauge> {
+        let machine_bytes = machine_memory(read)?;
+        let is_own_limit = is_configured && IS_DEDICATED.load(Ordering::Relaxed);
         Some(MemoryGauge {
-            next_at: Instant::ZERO,
-            limit: own.into_iter().chain(resource_limit()).fold(machine, u64::min),
-            cgroup: tightest_cgroup(read).filter(|(limit, _)| *limit < machine).map(|(_, file)| file),
+            fixed_limit: resource_limit().map_or(machine_bytes, |limit| limit.min(machine_bytes)),
+            own_limit: is_own_limit.then_some(memory_bytes as u64),
+            ..MemoryGauge::of_machine(machine_bytes)
         })
     }
 
-    /// Returns a measurement if one is due.
+    fn of_machine(machine_bytes: u64) -> MemoryGauge {
+        MemoryGauge {
+            next_at: Instant::ZERO,
+            until_search: 0,
+            machine_bytes,
+            fixed_limit: machine_bytes,
+            own_limit: None,
+            cgroup: None,
+            found_limit: None,
+            reported_limit: None,
+        }
+    }
+
+    /// Returns a measurement if one is due, after the limit of the process if that is new.
     #[inline]
-    pub(crate) fn poll(&mut self, now: Instant) -> Option<MemoryUsage> {
+    pub(crate) fn poll(&mut self, now: Instant) -> Option<(Option<usize>, MemoryUsage)> {
         if now < self.next_at {
             return None;
         }
@@ -50,17 +75,31 @@ impl MemoryGauge {
     }
 
     #[cold]
-    fn measure(&self, read: impl Fn(&Path) -> Option<String>) -> Option<MemoryUsage> {
+    fn measure(&mut self, read: impl Fn(&Path) -> Option<String>) -> Option<(Option<usize>, MemoryUsage)> {
         let status = read(Path::new("/proc/self/status"))?;
         let resident = field(&status, "RssAnon:").or_else(|| field(&status, "VmRSS:"))?.saturating_mul(1024);
+        let new_limit = if self.until_search == 0 { self.search_cgroups(&read) } else { None };
+        self.until_search -= 1;
         let cgroup = self.cgroup.as_deref().and_then(|file| cgroup_usage(file, &read));
         let in_cgroup = cgroup.map_or(u64::MAX, |(used, limit)| limit.saturating_sub(used));
+        let max_resident = self.own_limit.map_or(self.fixed_limit, |own| own.min(self.fixed_limit));
         let size = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
         let mut usage = MemoryUsage::default();
         usage.resident_bytes = size(resident);
         usage.cgroup_bytes = cgroup.map(|(used, _)| size(used));
-        usage.available_bytes = size(self.limit.saturating_sub(resident).min(in_cgroup));
-        Some(usage)
+        usage.available_bytes = size(max_resident.saturating_sub(resident).min(in_cgroup));
+        Some((new_limit.map(size), usage))
+    }
+
+    /// Finds the tightest cgroup, and returns the limit of the process if that has changed.
+    fn search_cgroups(&mut self, read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
+        self.until_search = MEASUREMENTS_PER_SEARCH;
+        let tightest = tightest_cgroup(read).filter(|(limit, _)| *limit < self.machine_bytes);
+        let found = tightest.as_ref().map_or(self.fixed_limit, |(limit, _)| self.fixed_limit.min(*limit));
+        self.cgroup = tightest.map(|(_, file)| file);
+        // A file that cannot be read for a moment looks like no limit. So a higher limit has to be found twice.
+        let limit = self.found_limit.replace(found).map_or(found, |previous| previous.min(found));
+        (self.reported_limit.replace(limit) != Some(limit)).then_some(limit)
     }
 }
 
@@ -94,16 +133,44 @@ mod tests {
             ("/2/memory.stat", "inactive_file 3000\nactive_file 900\nslab_reclaimable 100\n"),
         ];
         let measure = |limit, cgroup: Option<&str>| {
-            let gauge = MemoryGauge { next_at: Instant::ZERO, limit, cgroup: cgroup.map(PathBuf::from) };
+            let cgroup = cgroup.map(PathBuf::from);
+            let mut gauge = MemoryGauge { cgroup, until_search: 1, ..MemoryGauge::of_machine(limit) };
             let usage = gauge.measure(|path| {
                 files.iter().find(|(name, _)| path == *name).map(|(_, text)| (*text).to_owned())
             });
-            usage.map(|usage| (usage.resident_bytes, usage.cgroup_bytes, usage.available_bytes))
+            usage.map(|(_, usage)| (usage.resident_bytes, usage.cgroup_bytes, usage.available_bytes))
         };
         for cgroup in ["/1/memory.limit_in_bytes", "/2/memory.max"] {
             assert_eq!(measure(1 << 20, Some(cgroup)), Some((2048, Some(4000), 5000)));
             assert_eq!(measure(3048, Some(cgroup)), Some((2048, Some(4000), 1000)));
         }
         assert_eq!(measure(1000, None), Some((2048, None, 0)));
+    }
+
+    #[test]
+    fn a_lower_limit_counts_at_once_and_a_higher_one_when_it_is_found_twice() {
+        let mut gauge = MemoryGauge::of_machine(9000);
+        let mut reported = |limit: Option<&str>| -> Vec<usize> {
+            let read = |path: &Path| match path.to_str()? {
+                "/proc/self/status" => Some("RssAnon: 1 kB".into()),
+                "/proc/self/cgroup" => Some("0::/".into()),
+                _ => limit.filter(|_| path.ends_with("memory.max")).map(String::from),
+            };
+            (0..MEASUREMENTS_PER_SEARCH).filter_map(|_| gauge.measure(read)?.0).collect()
+        };
+        let steps: [(Option<&str>, &[usize]); 9] = [
+            (Some("max"), &[9000]),
+            (Some("5000"), &[5000]),
+            (Some("4000"), &[4000]),
+            (None, &[]),
+            (Some("4000"), &[]),
+            (Some("6000"), &[]),
+            (Some("6000"), &[6000]),
+            (Some("max"), &[]),
+            (Some("max"), &[9000]),
+        ];
+        for (limit, expected) in steps {
+            assert_eq!(reported(limit), expected, "{limit:?}");
+        }
     }
 }

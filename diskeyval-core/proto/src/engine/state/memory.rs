@@ -23,8 +23,20 @@ const SLICE_INTERVAL: Duration = Duration::from_millis(2);
 /// A smaller excess over the model is not worth copying the keys, unless the memory limit is small.
 const MIN_EXCESS_BYTES: usize = 16 << 20;
 
+/// The memory that the process may use. All sizes are in bytes.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(in crate::engine) struct ProcessLimit {
+    pub(in crate::engine) at_start: usize,
+    /// The present limit.
+    pub(in crate::engine) bytes: usize,
+    /// The limit of the log that follows from it.
+    pub(in crate::engine) log_bytes: usize,
+}
+
 #[derive(Clone, Debug, Default, Hash)]
 pub(in crate::engine) struct Memory {
+    /// What the driver has reported about the limit.
+    pub(in crate::engine) limit: Option<ProcessLimit>,
     /// The last measurement.
     pub(in crate::engine) usage: Option<MemoryUsage>,
     /// The minimum of the bytes by which the process has exceeded the model since the keys were last copied.

@@ -3,7 +3,7 @@
 //! 1. A member can have a quota of its own, and reports it to the others (`quota/reports.rs`). The smallest one is the quota of the cluster.
 //! 2. The leader refuses writes that would exceed the quota of the cluster (`quota/admission.rs`).
 //! 3. A node that is short of memory *lowers* its quota for a while (`memory.rs`).
-//! 4. A node without a configured quota derives one from its memory, at its start (`quota/choice.rs`).
+//! 4. A node without a configured quota derives one from its memory: at its start, and when the memory changes (`quota/choice.rs`).
 
 mod admission;
 mod choice;
@@ -14,6 +14,7 @@ use crate::small::SmallMap;
 use crate::transport::Transport;
 use crate::types::{EntryId, Instant, Limits, NodeId};
 pub(in crate::engine) use admission::OverQuota;
+use choice::Choice;
 use reports::PeerLimits;
 
 /// A node never lowers its quota below 5/8 of the unlowered one. Its quota limits the whole cluster, so one
@@ -25,6 +26,8 @@ const MIN_LOWERED_EIGHTHS: usize = 5;
 pub(in crate::engine) struct Quota {
     /// The quota of this node, without any lowering.
     unlowered: OwnQuota,
+    /// What this node has chosen at its start, unless its quota is configured.
+    choice: Option<Choice>,
     /// The quota in force while memory is short (`memory.rs`).
     lowered: Option<usize>,
     /// The size limit of this node's log in memory. It is no part of the quota, but is reported in the same message.
@@ -57,6 +60,7 @@ impl Quota {
         };
         Quota {
             unlowered,
+            choice: None,
             lowered: None,
             log_bytes: limits.log_bytes,
             peers: SmallMap::new(),

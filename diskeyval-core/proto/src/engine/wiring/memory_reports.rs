@@ -8,7 +8,7 @@ use crate::io::{Effect, Event};
 use crate::types::MemoryUsage;
 
 impl Engine {
-    /// Returns the configured limit of memory, if there is one.
+    /// Returns the memory that the node may use, if that is known.
     pub(crate) fn memory_bytes(&self) -> Option<usize> {
         self.settings.limits.memory_bytes
     }
@@ -21,6 +21,7 @@ impl Engine {
     /// Records the memory of the process. While little is available, the quota is lowered to the present size of the state.
     #[cold]
     pub(in crate::engine) fn on_memory_report(&mut self, usage: MemoryUsage) {
+        self.fit_log_limit();
         let limit = self.memory_bytes().unwrap_or(usage.resident_bytes.saturating_add(usage.available_bytes));
         let model = self.model_bytes();
         let state = &mut self.state;

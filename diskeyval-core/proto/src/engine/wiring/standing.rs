@@ -125,7 +125,8 @@ fn own_trouble(engine: &Engine, slow_disks: &SlowDisks) -> Option<String> {
         return Some(NO_ROOM.into());
     }
     engine
-        .memory_trouble()
+        .memory_limit_trouble()
+        .or_else(|| engine.memory_trouble())
         .or_else(|| engine.raft.store().volume_trouble())
         .or_else(|| slow_disks.trouble())
         .or_else(|| shortage(engine))

@@ -99,6 +99,7 @@ fn inputs(version: u16) -> Vec<Input> {
                 .into_iter()
                 .filter(|_| version >= 4),
         )
+        .chain((version >= 6).then_some(Input::MemoryLimit(8)))
         .collect()
 }
 
@@ -107,6 +108,9 @@ fn settings_of(version: u16) -> Settings {
     if version >= 5 {
         settings.discovery = Config::discover("nodes:8050").expect("a name").discovery;
         settings.discovery.iter_mut().for_each(|it| it.stop_grace = Some(Duration::from_secs(60)));
+    }
+    if version >= 6 {
+        settings.given_limits = Some(settings.limits.clone());
     }
     settings
 }

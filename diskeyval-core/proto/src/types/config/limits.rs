@@ -53,7 +53,7 @@ pub struct Limits {
     pub flight_bytes: usize,
     /// Memory that this node may use, at least 16 MiB. The default quota follows from it, and `log_bytes`, `max_write_bytes`,
     /// `max_uncommitted`, `history_bytes` and `buffer_bytes` are lowered to fit unless they were changed. Default: adapters take
-    /// the limit of the process (cgroup, resource limit, or the memory of the machine).
+    /// the limit of the process (cgroup, resource limit, or the memory of the machine), and follow a cgroup whose limit changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<usize>,
     /// Quota for keys and values, at least 1 KiB: writes that would grow the state above the least quota of the members are
@@ -179,6 +179,23 @@ impl Limits {
             buffer_bytes: fit(|limits| limits.buffer_bytes, memory / 16, 2 * largest),
             ..self.clone()
         }
+    }
+
+    /// Returns the names of the changed limits that a process with this much memory cannot keep. A snapshot can double the data,
+    /// so no single part may take more than half.
+    pub(crate) fn too_large_for(&self, memory: usize) -> impl Iterator<Item = &'static str> {
+        let usual = Limits::default();
+        let changed = |limit: fn(&Limits) -> usize| Some(limit(self)).filter(|given| *given != limit(&usual));
+        let parts = [
+            ("memoryBytes", self.memory_bytes, memory),
+            ("stateBytes", self.state_bytes, memory / 2),
+            ("logBytes", changed(|limits| limits.log_bytes), memory / 2),
+            ("maxWriteBytes", changed(|limits| limits.max_write_bytes), memory / 2),
+            ("maxUncommitted", changed(|limits| limits.max_uncommitted), memory / 2),
+            ("historyBytes", changed(|limits| limits.history_bytes), memory / 2),
+            ("bufferBytes", changed(|limits| limits.buffer_bytes), memory / 2),
+        ];
+        parts.into_iter().filter(|(_, given, max)| *given > Some(*max)).map(|(name, ..)| name)
     }
 
     /// Returns the quotas of a node without `state_bytes`. It takes the first one that holds its data at the start.

@@ -17,6 +17,9 @@
 //! | 850 MiB                        | a release with quotas    | 800 MiB: the store was full, and has used its reserve |
 //! | 850 MiB                        | a release without quotas | a later candidate: the upgrade must not stop writes   |
 //! | 950 MiB                        | any release              | a later candidate                                     |
+//!
+//! When the memory changes, the node keeps its candidate, whatever its data has become. More memory does not raise a later candidate
+//! further, since those leave too little room for a snapshot.
 
 use super::admission::with_reserve;
 use super::{OwnQuota, Quota};
@@ -24,7 +27,15 @@ use crate::io::Event;
 use crate::kv::Machine;
 use crate::raft::Raft;
 use crate::transport::Transport;
-use crate::types::{Incarnation, Level};
+use crate::types::{Incarnation, Level, Limits};
+
+/// The quota that a node has chosen at its start.
+#[derive(Clone, Copy, Debug, Hash)]
+pub(super) struct Choice {
+    /// Its position among the candidates.
+    candidate: usize,
+    bytes: usize,
+}
 
 impl Quota {
     /// Returns `true` until this member has chosen its quota.
@@ -42,7 +53,7 @@ impl Quota {
         kv: &Machine,
         transport: &mut Transport,
     ) -> Option<Event> {
-        let OwnQuota::Undecided(candidates @ [default, .., highest]) = self.unlowered else { return None };
+        let OwnQuota::Undecided(candidates @ [default, ..]) = self.unlowered else { return None };
         // The stored data is complete once the entries that were read at the start are applied.
         let is_replaying = kv.applied() < raft.last_restored().min(raft.log().last().index);
         if is_replaying {
@@ -50,11 +61,32 @@ impl Quota {
         }
         let used = kv.bytes();
         let stored = StoredData::of(kv, incarnation);
-        let quota = candidates.into_iter().find(|quota| stored.fits(*quota)).unwrap_or(highest);
+        let candidate =
+            candidates.iter().position(|quota| stored.fits(*quota)).unwrap_or(candidates.len() - 1);
+        let quota = candidates[candidate];
+        self.choice = Some(Choice { candidate, bytes: quota });
         self.unlowered = OwnQuota::Fixed(quota);
         self.smallest_valid_for = None;
         transport.send_to_all(|| self.report());
         (quota > default).then_some(Event::QuotaRaised { used, default, quota })
+    }
+
+    /// Takes the limits that follow from another amount of memory, and reports them to the other members. A lowering for lack of
+    /// memory ends, and the next measurement decides anew.
+    pub(in crate::engine) fn set_limits(&mut self, limits: &Limits, transport: &mut Transport) {
+        self.log_bytes = limits.log_bytes;
+        match (limits.default_quotas(), self.choice) {
+            (Some(candidates), None) if self.is_undecided() => {
+                self.unlowered = OwnQuota::Undecided(candidates)
+            }
+            (Some(candidates @ [default, ..]), Some(Choice { candidate, bytes })) => {
+                self.unlowered = OwnQuota::Fixed(candidates[candidate].min(bytes.max(default)));
+            }
+            _ => {}
+        }
+        self.lowered = None;
+        self.smallest_valid_for = None;
+        self.report_anew(transport);
     }
 }
 

@@ -6,6 +6,7 @@
 //!    temporary lowering when the link closes: a dead peer could never report the end of the lowering.
 //! 3. A report does not say whether it is lowered. So on a new link, a node reports its unlowered quota first, and the peer takes the
 //!    highest report on a link for the unlowered one.
+//! 4. When its unlowered quota changes, a node first reports none, as at its start. The peer then forgets that highest report.
 
 use alloc::format;
 use alloc::string::String;
@@ -31,7 +32,7 @@ pub(super) struct PeerLimits {
 /// The link on which a peer has reported its quota.
 #[derive(Clone, Copy, Debug, Hash)]
 enum ReportLink {
-    /// That link has closed, or there was none.
+    /// That link has closed, or the peer has not named its present quota on it.
     Closed,
     /// The highest report on an open link is the quota without any lowering (rule 3).
     Open { unlowered_quota: usize },
@@ -51,6 +52,12 @@ impl Quota {
     /// Returns the message with the limits of this node.
     pub(super) fn report(&self) -> Service {
         Service::Limits { quota: self.in_force().map(|quota| quota as u64), log_bytes: self.log_bytes as u64 }
+    }
+
+    /// Reports a new unlowered quota to all members (rule 4).
+    pub(super) fn report_anew(&self, transport: &mut Transport) {
+        transport.send_to_all(|| Service::Limits { quota: None, log_bytes: self.log_bytes as u64 });
+        transport.send_to_all(|| self.report());
     }
 
     /// Reports the quota to a newly linked peer. The peer's previous report expires unless it is repeated in time.
@@ -113,7 +120,7 @@ impl Quota {
         let previous = self.peers.get(from);
         let (quota, link) = match (quota.map(size), previous) {
             (None, None) => return,
-            (None, Some(previous)) => (previous.quota, previous.link),
+            (None, Some(previous)) => (previous.quota, ReportLink::Closed),
             (Some(quota), Some(PeerLimits { link: ReportLink::Open { unlowered_quota }, .. })) => {
                 (quota, ReportLink::Open { unlowered_quota: quota.max(*unlowered_quota) })
             }
