@@ -21,7 +21,7 @@ SAMPLE_SECONDS = 2
 
 # Each measure with its unit, the size of that, and the growth in units that counts as noise.
 MEASURES = {
-    "memory": ("MB", 1e6, 8),
+    "memory": ("MB", 1e6, 2),
     "descriptors": ("", 1, 4),
     "threads": ("", 1, 1),
     # One segment of the log, and some flight recordings.
@@ -85,10 +85,10 @@ def check(results: Path) -> list[str]:
             values = [[int(row[name]) / size for row in quarter] for quarter in quarters]
             # Snapshots and the number of peers make each measure rise and fall. A leak raises the level that it falls to.
             lows = [statistics.quantiles(one, n=10)[0] for one in values]
-            cells = [f"{low:.0f} / {statistics.median(one):.0f} / {max(one):.0f}" for low, one in zip(lows, values)]
+            cells = [f"{low:.1f} / {statistics.median(one):.0f} / {max(one):.0f}" for low, one in zip(lows, values)]
             print(f"{replica:10}{name + ' ' + unit:13}", *(f"{cell:>18}" for cell in cells))
             if lows[3] > lows[1] + noise:
-                failures.append(f"{name} of the {replica} replica: grown from {lows[1]:.0f} to {lows[3]:.0f} {unit}")
+                failures.append(f"{name} of the {replica} replica: grown from {lows[1]:.1f} to {lows[3]:.1f} {unit}")
     return failures
 
 

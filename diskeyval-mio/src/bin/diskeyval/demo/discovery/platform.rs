@@ -185,6 +185,10 @@ impl Platform {
                     .env("DISKEYVAL_TEMPORARY", is_temporary.to_string())
                     .env("DISKEYVAL_ZONE", zone)
                     .stdout(Stdio::piped());
+                if load.is_light {
+                    // By default, both grow for hours, and would hide a leak from the soak.
+                    command.env("DISKEYVAL_FLIGHT_BYTES", "256Ki").env("DISKEYVAL_HISTORY_BYTES", "256Ki");
+                }
                 command
                     .args(["--log", "info", "demo-service"])
                     .args(load.is_light.then_some("--light"))
