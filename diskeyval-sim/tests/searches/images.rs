@@ -14,6 +14,7 @@ fn the_recorded_run_has_every_event() {
         "the end of the log given up",
         "a snapshot of the leader's taken",
         "a rotten file set aside",
+        "rot after a release from memory",
     ] {
         assert!(came.contains(&what), "{what}: {came:?}");
     }

@@ -8,6 +8,7 @@ pub(super) mod room;
 pub(super) mod ticks;
 
 use alloc::boxed::Box;
+use core::num::NonZeroU32;
 use core::time::Duration;
 
 use crate::io::{Answer, Watched};
@@ -51,7 +52,7 @@ pub(super) struct State {
     /// The maximum bytes of updates of one entry that stay in a history that is too small for them.
     max_update_bytes: usize,
     /// The limit `bufferBytes`, once it has changed with the memory.
-    new_buffer_bytes: Option<usize>,
+    new_buffer_bytes: Option<NonZeroU32>,
 }
 
 impl State {
@@ -74,7 +75,8 @@ impl State {
     pub(super) fn set_limits(&mut self, limits: &Limits, transport: &mut Transport) {
         self.watches.history.set_max_bytes(limits.history_bytes);
         self.journal_bytes = limits.buffer_bytes / 2;
-        self.new_buffer_bytes = Some(limits.buffer_bytes);
+        // A size beyond 32 bits is configured, and so has not changed.
+        self.new_buffer_bytes = u32::try_from(limits.buffer_bytes).ok().and_then(NonZeroU32::new);
         self.quota.set_limits(limits, transport);
     }
 

@@ -7,6 +7,8 @@ pub(crate) mod harness;
 mod inspect;
 mod lifecycle;
 mod limits;
+mod log_in_memory;
+mod memory_limit;
 mod opening;
 mod recovery;
 mod replicas;

@@ -10,6 +10,7 @@
 //! | `inspect` | access for the simulator |
 //! | `lifecycle` | start, stop and halt |
 //! | `local_reads` | reads that need no turn of the engine |
+//! | `memory_limit` | a memory limit that changes |
 //! | `memory_reports` | the driver's reports of memory |
 //! | `messages` | messages between nodes besides consensus |
 //! | `periodic_checks` | bootstrap and automatic membership |

@@ -559,7 +559,7 @@ impl Machine {
     /// Returns all keys at a later time.
     pub(crate) fn view_at(&self, time: u64) -> View {
         let position = Position::new(self.cluster, self.applied.0);
-        let usage = Usage { bytes: self.bytes(), quota: 0, is_incomplete: false, replaced: self.replaced() };
+        let usage = Usage { bytes: self.bytes(), replaced: self.replaced(), ..Usage::default() };
         let map = self.map.clone();
         let expiries = self.expiries.clone();
         let deletions = self.deletions.clone();

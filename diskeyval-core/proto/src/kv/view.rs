@@ -4,6 +4,7 @@ mod lent;
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::num::NonZeroU32;
 use core::ops::ControlFlow;
 use core::time::Duration;
 
@@ -42,7 +43,7 @@ pub struct Usage {
     /// The quota of the cluster, or 0 if there is none.
     pub quota: usize,
     /// The limit `bufferBytes`, if it has changed since the start of the node.
-    pub new_buffer_bytes: Option<usize>,
+    pub new_buffer_bytes: Option<NonZeroU32>,
     /// The node is still loading its keys, so any key may be missing.
     pub is_incomplete: bool,
     /// The bytes that changes had replaced when the view was taken.

@@ -146,3 +146,31 @@ impl Common {
         electorate
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::script::{World, run_command};
+
+    #[test]
+    fn a_node_forgets_former_members_but_not_a_member_that_is_down() {
+        let mut world = World::default();
+        let commands = ["cluster 5", "start", "elect n1", "crash n4 n5", "change n1 remove n5", "advance 1s"];
+        for command in commands {
+            run_command(&mut world, command);
+        }
+        for node in ["n1", "n2"] {
+            let common = &world.engine(node).and_then(|engine| engine.consensus()).expect("it runs").0.common;
+            let knows = |name| {
+                let id = &crate::testkit::id(name);
+                let Common { peers, known, preference, .. } = common;
+                [
+                    peers.versions.contains_key(id),
+                    known.announced.contains_key(id),
+                    preference.priorities.contains_key(id),
+                ]
+            };
+            assert_eq!((knows("n4"), knows("n5")), ([true; 3], [false; 3]), "{node}");
+        }
+    }
+}

@@ -14,6 +14,7 @@ use crate::transport::{ClientMessage, Failure, write_client};
 use crate::types::{BatchResult, Config, Settings};
 
 mod golden;
+mod many_peers;
 #[cfg(feature = "mutants")]
 mod mutants;
 

@@ -143,7 +143,7 @@ impl Server {
         self.reservations.read(&view, self.now);
         self.shared.settings.quota = view.usage().quota;
         if let Some(bytes) = view.usage().new_buffer_bytes {
-            self.shared.settings.buffer_bytes = Some(bytes);
+            self.shared.settings.buffer_bytes = Some(bytes.get() as usize);
         }
         ids.retain(|id| self.may_use(*id, queue, &view));
         if queue == Queue::Update && self.queues.is_used(Queue::Retry) {

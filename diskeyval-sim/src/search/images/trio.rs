@@ -221,7 +221,7 @@ impl<W: Witness> Trio<W> {
         assert!(matches!(answer, Some(Answer::Written(Ok(_)))), "a write comes to {answer:?}");
     }
 
-    fn engine(&self, node: usize) -> Option<&Engine> {
+    pub(super) fn engine(&self, node: usize) -> Option<&Engine> {
         self.world.nodes[node].engine.as_ref()
     }
 

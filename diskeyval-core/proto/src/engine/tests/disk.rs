@@ -491,3 +491,23 @@ fn a_node_restarts_on_a_full_disk() {
         node = next;
     }
 }
+
+#[test]
+fn the_scrub_begins_a_pass_once_a_minute_and_never_rests_within_one() {
+    let reads = |keys: usize| {
+        let mut node = start(Folder::default(), 1);
+        for key in 0..keys {
+            node.set(&key.to_string(), 4000).expect("a write");
+        }
+        node.ops.clear();
+        node.advance(Duration::from_secs(600));
+        let reads = node.ops.iter().filter_map(|op| match op {
+            DiskOp::Read { file, .. } => Some(*file),
+            _ => None,
+        });
+        (reads.clone().filter(|file| *file == FileName::Superblock).count(), reads.count())
+    };
+    let (small, large) = (reads(1), reads(40));
+    assert_eq!((small.0, large.0), (10, 10));
+    assert!(small.1 <= 30 && large.1 > small.1, "{small:?} {large:?}");
+}

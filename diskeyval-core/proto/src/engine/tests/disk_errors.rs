@@ -11,7 +11,7 @@ use crate::store::folder::Folder;
 use crate::types::FileName;
 
 /// Longer than a pass of the scrub over the files of these tests.
-const PASS: Duration = Duration::from_secs(20);
+const PASS: Duration = Duration::from_secs(70);
 
 /// Returns a node with a snapshot, and entries after it.
 fn node_with_all_kinds_of_files() -> Node {

@@ -3,6 +3,7 @@
 mod comparison;
 mod directories;
 mod endings;
+mod footprint;
 mod machines;
 mod names;
 
@@ -41,6 +42,8 @@ struct Fleet {
     unlisted: Option<usize>,
     stop_grace: Option<Duration>,
     has_disks: bool,
+    /// The memory of each process, from which its quota follows. With `None`, the quota is [`QUOTA`].
+    memory_bytes: Option<usize>,
     disks: Vec<Directory>,
     /// The node whose disk hangs, and the operations that wait there.
     hung: Option<(usize, Vec<(OpId, DiskOp)>)>,
@@ -84,10 +87,14 @@ impl Fleet {
         }
         let limits = &mut config.limits;
         limits.max_value = 32 << 10;
-        limits.state_bytes = Some(QUOTA);
+        limits.state_bytes = self.memory_bytes.is_none().then_some(QUOTA);
         limits.append_window = 128 << 10;
         limits.max_uncommitted = 256 << 10;
-        let engine = Engine::open(config.validate().expect("valid"), Seed::from_u64(self.starts));
+        let given = limits.clone();
+        limits.memory_bytes = self.memory_bytes;
+        let mut settings = config.validate().expect("valid");
+        settings.follow_memory_limit(&given);
+        let engine = Engine::open(settings, Seed::from_u64(self.starts));
         let inbox = alloc::vec![Input::Listen { changes: true }];
         self.world.nodes[node] = Node { id: config.node_id, engine: Some(engine), inbox };
         self.starts += 1;

@@ -12,7 +12,8 @@ use alloc::vec::Vec;
 use crate::engine::Engine;
 use crate::engine::state::memory::ProcessLimit;
 use crate::io::{Effect, Event};
-use crate::types::{Limits, MIN_MEMORY};
+use crate::types::Limits;
+use crate::types::config::MIN_MEMORY;
 
 impl Engine {
     /// Returns `false` if `memoryBytes` follows the limit of the process.
