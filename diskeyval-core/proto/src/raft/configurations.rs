@@ -155,7 +155,15 @@ mod tests {
     #[test]
     fn a_node_forgets_former_members_but_not_a_member_that_is_down() {
         let mut world = World::default();
-        let commands = ["cluster 5", "start", "elect n1", "crash n4 n5", "change n1 remove n5", "advance 1s"];
+        let commands = [
+            "cluster 5",
+            "start",
+            "advance 2s",
+            "crash n4 n5",
+            "advance 2s",
+            "change n1 remove n5",
+            "advance 1s",
+        ];
         for command in commands {
             run_command(&mut world, command);
         }

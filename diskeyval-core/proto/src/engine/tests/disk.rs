@@ -418,10 +418,11 @@ fn corruption_is_repaired_while_a_node_runs() {
     for (file, len) in files {
         for at in (0..len).step_by(97) {
             let mut node = start(before.folder.clone(), 2);
-            node.advance(Duration::from_secs(10));
+            // The first pass of the scrub has not begun.
+            node.advance(Duration::from_millis(900));
             let Some(bytes) = node.folder.files.get_mut(&file) else { continue };
             bytes[at] ^= 4;
-            node.advance(Duration::from_secs(70));
+            node.advance(Duration::from_secs(20));
             node.set("c", 10).expect("a write");
             let aside = node.folder.aside.len();
             let healed = node.events.iter().filter(|event| matches!(event, Event::Rotten(_))).count();
@@ -500,7 +501,7 @@ fn the_scrub_begins_a_pass_once_a_minute_and_never_rests_within_one() {
             node.set(&key.to_string(), 4000).expect("a write");
         }
         node.ops.clear();
-        node.advance(Duration::from_secs(600));
+        node.advance(Duration::from_secs(180));
         let reads = node.ops.iter().filter_map(|op| match op {
             DiskOp::Read { file, .. } => Some(*file),
             _ => None,
@@ -508,6 +509,6 @@ fn the_scrub_begins_a_pass_once_a_minute_and_never_rests_within_one() {
         (reads.clone().filter(|file| *file == FileName::Superblock).count(), reads.count())
     };
     let (small, large) = (reads(1), reads(40));
-    assert_eq!((small.0, large.0), (10, 10));
-    assert!(small.1 <= 30 && large.1 > small.1, "{small:?} {large:?}");
+    assert_eq!((small.0, large.0), (3, 3));
+    assert!(small.1 <= 9 && large.1 > small.1, "{small:?} {large:?}");
 }
