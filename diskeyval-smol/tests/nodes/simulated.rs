@@ -117,3 +117,10 @@ fn the_manual_shows_the_test_of_a_service() {
     assert!(page.contains(example) && page.contains(include_str!("../../../docs/simulated/clippy.toml")));
     assert!(page.contains(include_str!("../../../docs/simulated/config.toml")));
 }
+
+#[test]
+fn the_manual_shows_the_test_with_proptest() {
+    let (_, example) =
+        include_str!("simulated_proptest.rs").split_once("\n\n").expect("a comment comes first");
+    assert!(include_str!("../../../docs/src/property-tests.md").contains(example));
+}
