@@ -1,8 +1,20 @@
 //! An embeddable, replicated key/value store, for programs with threads.
 //!
-//! **Begin with [`Node`]**: [`start`](Store::start) one in each replica of your service, call [`wait_serving`](Store::wait_serving), and then
-//! [`set`](Store::set), [`get`](Store::get) and [`lock`](Store::lock). [A whole program](#diskeyval-mio) follows this overview, of which most
-//! programs need only the first four rows.
+//! ```no_run
+//! use diskeyval_mio::{Config, Node};
+//!
+//! fn main() -> Result<(), Box<dyn std::error::Error>> {
+//!     let node = Node::start(Config::from_env()?.persist_by_default("data"))?;
+//!     node.wait_serving(std::time::Duration::from_secs(60))?;
+//!     node.set("greeting", "hello")?; // on the disks of a majority
+//!     println!("{:?}", node.get("greeting")?); // at any replica
+//!     node.end();
+//!     Ok(())
+//! }
+//! ```
+//!
+//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this program on a laptop.
+//! [A program with a lock and a clean stop](#diskeyval-mio) follows this overview, of which most programs need only the first four rows.
 //!
 //! | Task | Items |
 //! |---|---|

@@ -1,8 +1,21 @@
 //! An embeddable, replicated key/value store, for async programs.
 //!
-//! **Begin with [`Node`]**: [`start`](Store::start) one in each replica of your service, call [`wait_serving`](Store::wait_serving), and then
-//! [`set`](Store::set), [`get`](Store::get) and [`lock`](Store::lock). [A whole program](#diskeyval-smol) follows this overview, of which most
-//! programs need only the first four rows.
+//! ```no_run
+//! use diskeyval_smol::{Config, Node};
+//!
+//! #[tokio::main]
+//! async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//!     let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
+//!     node.wait_serving(std::time::Duration::from_secs(60)).await?;
+//!     node.set("greeting", "hello").await?; // on the disks of a majority
+//!     println!("{:?}", node.get("greeting").await?); // at any replica
+//!     node.end().await;
+//!     Ok(())
+//! }
+//! ```
+//!
+//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this program on a laptop.
+//! [A program with a lock and a clean stop](#diskeyval-smol) follows this overview, of which most programs need only the first four rows.
 //!
 //! | Task | Items |
 //! |---|---|

@@ -23,7 +23,7 @@ pub(crate) const PERMITS: [&str; 2] = ["app-p-1", "app-p-2"];
 /// The work of a round must end within this time.
 pub(crate) const LONGEST_ROUND: Duration = Duration::from_secs(1);
 
-const TTL: Duration = Duration::from_secs(4);
+const TTL: Duration = Duration::from_secs(8);
 const PAUSE: Duration = Duration::from_millis(300);
 
 /// Runs a replica until the signal. `work` computes one round of a job, and may be asked to repeat a round.

@@ -1,15 +1,17 @@
-use diskeyval_mio::{Config, Node, Op};
+use diskeyval_smol::{Config, Node, Op};
 use std::time::Duration;
 
-fn main() -> Result<(), Box<dyn std::error::Error>> {
+#[tokio::main]
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
     tracing_subscriber::fmt().with_writer(std::io::stderr).init(); // shows the warnings of the node
-    let node = Node::start(Config::from_env()?.persist_by_default("data"))?;
+    let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
     let _signals = node.end_on_signals()?; // at SIGTERM, ends both loops and hands its role over
-    node.wait_serving(Duration::from_secs(60))?;
-    for lock in node.campaign("invoices", Duration::from_secs(10)) {
+    node.wait_serving(Duration::from_secs(60)).await?;
+    let mut campaign = node.campaign("invoices", Duration::from_secs(10));
+    while let Some(lock) = campaign.next().await {
         let lock = lock?; // one replica holds it, and the others wait
-        while !lock.wait_lost(Duration::from_secs(1)) {
-            let sent = node.batch([lock.check(), Op::add("sent", 1)]); // a former holder cannot write
+        while !lock.wait_lost(Duration::from_secs(1)).await {
+            let sent = node.batch([lock.check(), Op::add("sent", 1)]).await; // a former holder cannot write
             println!("token {}: {:?}", lock.token(), sent.map(|sent| sent.applied));
         }
     }
