@@ -175,8 +175,19 @@ function fitOverview() {
   for (const bar of document.querySelectorAll(".lane i")) {
     const fits = text => { bar.textContent = text; return bar.scrollWidth <= bar.clientWidth; };
     const label = bar.dataset.label ??= bar.textContent;
-    bar.classList.toggle("unlabelled", !fits(label) && !fits(label.split(/[ ,]/)[0]));
+    bar.classList.toggle("unlabelled", !(fits(label) || fits(label.split(/[ ,]/)[0])) || isCovered(bar));
   }
+}
+// A fault that is drawn over a label would leave half a word.
+function isCovered(bar) {
+  const range = document.createRange();
+  range.selectNodeContents(bar);
+  const text = range.getBoundingClientRect();
+  for (let later = bar.nextElementSibling; later; later = later.nextElementSibling) {
+    const box = later.getBoundingClientRect();
+    if (later.classList.contains("fault") && box.left < text.right && box.right > text.left) return true;
+  }
+  return false;
 }
 
 const KEYS = {
