@@ -2,6 +2,7 @@
 
 mod model;
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::common::redis::{ask, connect};
@@ -100,6 +101,26 @@ fn durable(dir: &Scratch, more: &[&str]) -> Node {
     node
 }
 
+/// The node releases its log from memory after 2 MiB.
+#[test]
+fn changes_and_undo_reach_behind_the_log_in_memory_also_after_a_restart() {
+    let dir = Scratch::new();
+    let mut node = durable(&dir, &[]);
+    let before = write(&mut node, &["set p/a 1"]);
+    let position = node.json("changes p/ now 0")["position"].as_str().expect("a position").to_owned();
+    write(&mut node, &["delete p/a"]);
+    write(&mut node, &[&format!("set large {}", "x".repeat(1 << 19))[..]; 14]);
+
+    let check = |node: &mut Node| {
+        let changes = node.json(&format!("changes p/ {position} 0"));
+        assert!(changes["gap"] != true && count(&changes, "updates") == 1, "{changes}");
+        assert_eq!(undo(node, &format!("p/ {before} --dry-run")), json!({"restored": ["p/a"]}));
+    };
+    check(&mut node);
+    node.ends_on(Signal::KILL);
+    check(&mut durable(&dir, &[]));
+}
+
 /// Sets so many thousands of keys, and returns the revision.
 fn fill(node: &mut Node, thousands: usize) -> u64 {
     for thousand in 0..thousands {
@@ -190,9 +211,9 @@ fn a_deletion_stops_when_its_caller_leaves_but_not_at_the_end_of_the_input() {
             std::os::unix::net::UnixStream::connect(dir.file("control.sock")).expect("the socket");
         stream.write_all(b"delete --prefix p/\n").map(|()| stream).expect("sent")
     };
-    node.signal(rustix::process::Signal::STOP);
+    node.signal(Signal::STOP);
     send().shutdown(std::net::Shutdown::Both).expect("closed");
-    node.signal(rustix::process::Signal::CONT);
+    node.signal(Signal::CONT);
     until("the deletion has begun", || dir.0.join("deleted").exists());
 
     let stream = send();

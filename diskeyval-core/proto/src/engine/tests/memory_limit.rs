@@ -114,6 +114,16 @@ fn options_of_the_user_stay_and_are_a_trouble_only_while_they_do_not_fit() {
 }
 
 #[test]
+fn large_values_are_a_trouble_only_in_too_little_memory() {
+    let mut node = start(&Limits { max_value: 8 * MIB, ..Limits::default() }, 512, Folder::default());
+    for (mebibytes, is_trouble) in [(256, false), (150, true), (512, false)] {
+        set_limit(&mut node, mebibytes);
+        let trouble = node.engine.status().trouble.unwrap_or_default();
+        assert_eq!(trouble.contains("`maxValue`"), is_trouble, "with {mebibytes} MiB: {trouble}");
+    }
+}
+
+#[test]
 fn a_quota_that_was_raised_at_the_start_returns_but_does_not_grow() {
     let mut large = start(&Limits::default(), 1024, Folder::default());
     fill(&mut large, 11);

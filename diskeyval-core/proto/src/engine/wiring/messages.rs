@@ -18,8 +18,8 @@ use crate::raft::{LevelError, ReconfigureError, Requester, TransferError};
 use crate::requests::{AdminAction, AdminError, Route, check_size, check_voters};
 use crate::transport::{Service, WriteRejection};
 use crate::types::{
-    CloseReason, Configuration, Content, Entry, Index, MemberChange, NodeId, Owner, Payload, Refusal,
-    StorageKind, Term, Write,
+    CloseReason, Configuration, Content, Entry, Index, MAX_LEARNERS, MemberChange, NodeId, Owner, Payload,
+    Refusal, StorageKind, Term, Write,
 };
 
 /// The longest reason that a leader can give, in characters.
@@ -498,8 +498,11 @@ impl Engine {
     }
 
     /// Returns `true` if an observer with a disk may be away, and need the log when it returns. Discovery may not list it meanwhile.
+    /// Any full cluster may have one that this node has never heard of, for example from before its restart.
     fn may_observer_return(&self) -> bool {
-        self.settings.storage == StorageKind::Disk && self.rosters.had_observers_lately(self.now)
+        let is_full = self.transport.discovery().is_some()
+            && self.facts().members().is_some_and(|members| members.learners.len() >= MAX_LEARNERS);
+        self.settings.storage == StorageKind::Disk && (is_full || self.rosters.had_observers_lately(self.now))
     }
 
     /// Records whether the disk of a peer is full, and reports a change.

@@ -194,6 +194,8 @@ impl Limits {
             ("maxUncommitted", changed(|limits| limits.max_uncommitted), memory / 2),
             ("historyBytes", changed(|limits| limits.history_bytes), memory / 2),
             ("bufferBytes", changed(|limits| limits.buffer_bytes), memory / 2),
+            // Log and buffers keep room for sixteen such values, however little memory there is.
+            ("maxValue", Some(self.max_value).filter(|given| *given > usual.max_value), memory / 32),
         ];
         parts.into_iter().filter(|(_, given, max)| *given > Some(*max)).map(|(name, ..)| name)
     }

@@ -26,12 +26,53 @@ fn the_log_stays_for_an_hour_after_the_last_observer() {
     fleet.pass(Duration::from_secs(3));
     assert!(!releases_under_writes(&mut fleet));
     fleet.kill(10);
+    fleet.ask(9, Request::Stop);
+    fleet.kill(9);
     fleet.pass(Duration::from_secs(5));
-    assert!(!releases_under_writes(&mut fleet), "discovery no longer lists the observer, but it may return");
+    assert!(!releases_under_writes(&mut fleet), "the cluster has room, but the observer may return");
 
     fleet.world.now = fleet.world.now + Duration::from_secs(3600);
     fleet.pass(Duration::from_secs(10));
     assert!(releases_under_writes(&mut fleet));
+}
+
+#[test]
+fn members_that_restart_keep_the_log_only_if_the_cluster_is_full() {
+    for (replicas, is_full) in [(11, true), (3, false)] {
+        let mut fleet = Fleet { has_disks: true, ..Fleet::default() };
+        for _ in 0..replicas {
+            fleet.start();
+        }
+        fleet.until(|fleet| fleet.running().all(|node| fleet.engine(node).is_ready()));
+        let is_member = |node: &usize| fleet.engine(*node).status().standing != Standing::Observer;
+        let members: Vec<usize> = fleet.running().filter(is_member).collect();
+        for node in fleet.running() {
+            fleet.kill(node);
+        }
+        for member in members {
+            fleet.run(member);
+        }
+        fleet.until(|fleet| fleet.running().all(|node| fleet.engine(node).is_ready()));
+        assert_eq!(releases_under_writes(&mut fleet), !is_full, "{replicas} replicas");
+    }
+}
+
+#[test]
+fn an_observer_that_was_away_gets_the_log() {
+    let mut fleet = Fleet::of(1, true);
+    fleet.pass(Duration::from_secs(3));
+    fleet.changes(10);
+    fleet.frozen = Some(10);
+    for _ in 0..20 {
+        fleet.fill(1);
+    }
+    fleet.pass(Duration::from_secs(5));
+    fleet.frozen = None;
+    let last = fleet.set(0, "back");
+    fleet.until(|fleet| fleet.engine(10).status().last_applied >= fleet.engine(0).status().last_applied);
+    let changes = fleet.changes(10);
+    assert!(!changes.contains(&0), "a snapshot would leave a gap: {changes:?}");
+    assert_eq!((changes.len(), changes.last()), (21, Some(&last)));
 }
 
 #[test]
