@@ -34,7 +34,10 @@ pub(super) fn find(joined: &Joined, known: &[Incident]) -> Vec<Incident> {
         })
     };
     let mut signs: Vec<Sign> = late_messages(joined).into_iter().chain(links_down(joined)).collect();
-    signs.retain(|sign| sign.to - sign.from >= timeout / 2 && !is_explained(sign));
+    let is_long = |sign: &Sign| {
+        sign.nodes.iter().all(|node| joined.passed_for(*node, sign.from, sign.to) >= timeout / 2)
+    };
+    signs.retain(|sign| is_long(sign) && !is_explained(sign));
     signs.small_sort_by_key(|sign| sign.from);
 
     // Signs at the same time are one fault.

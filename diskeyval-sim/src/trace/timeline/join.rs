@@ -36,6 +36,8 @@ pub(super) struct Run {
     pub(super) to: i64,
     /// The periods of which all messages are recorded.
     pub(super) detailed: Vec<(i64, i64)>,
+    /// The periods by which it was moved forward (rule 3). No time has passed for this run in those.
+    skipped: Vec<(i64, i64)>,
     pub(super) notes: Vec<(i64, Note)>,
     /// The nodes that its messages name.
     pub(super) peers: Vec<usize>,
@@ -101,6 +103,12 @@ impl Joined {
     pub(super) fn node(&self, name: &NodeId) -> Option<usize> {
         self.names.binary_search(name).ok()
     }
+
+    /// Returns how much time has passed for a node between two points of the axis.
+    pub(super) fn passed_for(&self, node: usize, from: i64, to: i64) -> i64 {
+        let skipped = self.runs.iter().filter(|run| run.node == node).flat_map(|run| &run.skipped);
+        to - from - skipped.map(|(begin, end)| (to.min(*end) - from.max(*begin)).max(0)).sum::<i64>()
+    }
 }
 
 /// Returns one recording for each run, in an order that does not depend on the given one.
@@ -129,6 +137,7 @@ impl Run {
             from: recording.run().started.cast_signed(),
             to,
             detailed: recording.detailed().into_iter().map(period).collect(),
+            skipped: Vec::new(),
             notes,
             peers: recording.peers().iter().map(place).collect(),
             to_time_of_day: since_1970 - taken,
@@ -144,7 +153,9 @@ impl Run {
     /// Moves the times that belong to no note.
     fn move_marks(&mut self, moved: impl Fn(i64) -> i64) {
         (self.from, self.to) = (moved(self.from), moved(self.to));
-        self.detailed.iter_mut().for_each(|(from, to)| (*from, *to) = (moved(*from), moved(*to)));
+        for (from, to) in self.detailed.iter_mut().chain(&mut self.skipped) {
+            (*from, *to) = (moved(*from), moved(*to));
+        }
     }
 
     /// Returns the other node of a message.
@@ -256,6 +267,8 @@ fn keep_causality(runs: &mut [Run], ends: &[Vec<OtherEnd>]) {
     }
     for (run, steps) in runs.iter_mut().zip(steps) {
         run.move_marks(|at| at + steps[steps.partition_point(|(from, _)| *from <= at) - 1].1);
+        run.skipped =
+            steps.array_windows().map(|[(_, before), (at, after)]| (at + before, at + after)).collect();
     }
 }
 
