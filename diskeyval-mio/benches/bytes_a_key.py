@@ -44,19 +44,31 @@ def set_in_etcd(keys: Iterable[bytes], _has_ttl: bool) -> None:
             raise OSError("a request was refused")
 
 
+def commands(diskeyval: str) -> tuple[str, str, str]:
+    """Returns the command lines of diskeyval, Valkey and etcd."""
+    urls = f"http://127.0.0.1:{PORT}"
+    return (
+        f"{diskeyval} node --alone --data data --redis 127.0.0.1:{PORT}",
+        f"valkey-server --bind 127.0.0.1 --port {PORT}",
+        f"etcd --listen-client-urls {urls} --advertise-client-urls {urls} --listen-peer-urls http://127.0.0.1:{PORT + 1}",
+    )
+
+
+def start(words: str, place: str, write: Callable[[Iterable[bytes], bool], None]) -> subprocess.Popen[bytes]:
+    """Starts a store in the directory `place`, and returns when the store takes writes."""
+    nothing = subprocess.DEVNULL
+    process = subprocess.Popen(words.split(), cwd=place, stdin=nothing, stdout=nothing, stderr=nothing)
+    while process.poll() is None:
+        try:
+            write([b"up"], False)
+            return process
+        except OSError:
+            time.sleep(0.2)
+    sys.exit(f"it does not start: {words}")
+
+
 def measure(words: str, write: Callable[[Iterable[bytes], bool], None], save: Callable[[str], object], has_ttl: bool) -> str:
     """Returns the bytes of a key after a restart, and after each key was then overwritten twice."""
-
-    def start() -> subprocess.Popen[bytes]:
-        nothing = subprocess.DEVNULL
-        process = subprocess.Popen(words.split(), cwd=place, stdin=nothing, stdout=nothing, stderr=nothing)
-        while process.poll() is None:
-            try:
-                write([b"up"], False)
-                return process
-            except OSError:
-                time.sleep(0.2)
-        sys.exit(f"it does not start: {words}")
 
     def resident() -> int:
         time.sleep(3)
@@ -64,14 +76,14 @@ def measure(words: str, write: Callable[[Iterable[bytes], bool], None], save: Ca
             return int(file.read().split()[1]) << 12
 
     with tempfile.TemporaryDirectory() as place:
-        process = start()
+        process = start(words, place, write)
         try:
             empty = resident()
             write(scattered(0), has_ttl)
             save(place)
             process.terminate()
             process.wait()
-            process = start()
+            process = start(words, place, write)
             restarted = resident()
             for salt in (1, 2):
                 write(scattered(salt), has_ttl)
@@ -85,10 +97,7 @@ def main() -> None:
     def snapshot(place: str) -> object:
         return subprocess.run([sys.argv[1], "ctl", "--data", f"{place}/data", "snapshot"], check=True, capture_output=True)
 
-    ours = f"{sys.argv[1]} node --alone --data data --redis 127.0.0.1:{PORT}"
-    valkey = f"valkey-server --bind 127.0.0.1 --port {PORT}"
-    urls = f"http://127.0.0.1:{PORT}"
-    etcd = f"etcd --listen-client-urls {urls} --advertise-client-urls {urls} --listen-peer-urls http://127.0.0.1:{PORT + 1}"
+    ours, valkey, etcd = commands(sys.argv[1])
     for has_ttl in (False, True):
         print("with a TTL:" if has_ttl else "without a TTL:")
         print("  diskeyval", measure(ours, set_by_redis, snapshot, has_ttl), flush=True)

@@ -33,20 +33,22 @@ from typing import Any
 Figures = dict[str, float]
 
 # A case is SETTING/LOAD/CALLERS: one caller at a follower, one at the leader, or so many over all replicas.
-# `far` is durable, with a delay between the nodes.
+# `far` is durable, with a delay between the nodes. `lease` and `far-lease` also allow lease reads.
 CASES = {
     "durable": "set/follower set/leader set/64 get/follower get/leader get/64 mixed/64 lock/follower lock/leader "
     "lock/64 hot-lock/6 hot-update/3 hot-update/64 hot-add/64 transaction/follower transaction/64",
     "memory": "set/follower set/leader set/64",
     "far": "set/follower set/leader get/follower get/leader mixed/64 lock/follower hot-lock/6 hot-update/64 "
     "transaction/follower",
+    "lease": "lease-get/leader",
+    "far-lease": "lease-get/leader",
 }
 MIXED = ["set"] + 9 * ["get"]
-NOT_IN_HIQLITE = {"get", "mixed", "hot-update", "transaction"}
+NOT_IN_HIQLITE = {"get", "lease-get", "mixed", "hot-update", "transaction"}
 LACKS = {
     "hiqlite": NOT_IN_HIQLITE,
     "hiqlite-lazy": NOT_IN_HIQLITE,
-    "etcd": {"hot-add"},
+    "etcd": {"hot-add", "lease-get"},
 }
 # The columns, with their decimals. `disk_us` is a plain fdatasync just before: a throttled disk shows there.
 COLUMNS = {
@@ -74,11 +76,13 @@ class Cluster:
         self.name, self.stack = contender, stack
         self.kind, _, program = contender.partition("@")
         self.dir = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.data)))
-        host, durable = "127.0.0.2" if setting == "far" else "127.0.0.1", setting != "memory"
+        is_far, durable = setting.startswith("far"), setting != "memory"
+        host = "127.0.0.2" if is_far else "127.0.0.1"
         setup = {
             "port": port,
             "host": host,
             "durable": durable,
+            "lease_reads": setting.endswith("lease"),
             "delay_ms": options.delay_ms,
             "secret": secrets.token_hex(32),
         }
@@ -87,7 +91,7 @@ class Cluster:
             own = dict(setup, kind=kind, replica=nth, dir=f"{self.dir}/{nth}")
             return self.start([program or options.program, json.dumps(own)])
 
-        if setting == "far":
+        if is_far:
             service("relay", 0)
         self.servers = [self.start_etcd(nth, host, port, durable) for nth in range(3) if self.kind == "etcd"]
         self.replicas = [service(self.kind, nth) for nth in range(3)]

@@ -32,6 +32,9 @@ struct Setup {
     host: String,
     delay_ms: f64,
     durable: bool,
+    /// The leader may answer reads by its lease.
+    #[serde(default)]
+    lease_reads: bool,
     dir: String,
     secret: String,
 }
@@ -47,6 +50,7 @@ impl Setup {
 enum Op {
     Set,
     Get,
+    LeaseGet,
     /// Takes and releases a lock that nobody else wants.
     Lock,
     HotLock,

@@ -1,8 +1,8 @@
-//! diskeyval, with default options.
+//! diskeyval, with default options. Only lease reads need one more.
 
 use std::time::Duration;
 
-use diskeyval_mio::{Config, Error, Metrics, Transaction};
+use diskeyval_mio::{Config, Error, Metrics, Read, Transaction};
 
 use crate::{HOT, Op, Result, Setup, Status, Store, VALUE, incremented, pair};
 
@@ -15,6 +15,7 @@ fn config(setup: &Setup) -> Result<Config> {
         .members((0..3).map(|nth| (format!("n{nth}"), setup.address(nth))))?
         .secret(&setup.secret);
     config.advertise = Some(setup.address(setup.replica).parse()?);
+    config.max_clock_drift = setup.lease_reads.then_some(50);
     Ok(if setup.durable { config.persist(&setup.dir) } else { config })
 }
 
@@ -55,6 +56,7 @@ macro_rules! store {
                 match op {
                     Op::Set => _ = self.set(key, VALUE)$(.$wait)??,
                     Op::Get => _ = self.get(key)$(.$wait)??,
+                    Op::LeaseGet => _ = self.get_with(key, Read::Lease)$(.$wait)??,
                     Op::Lock => self.lock(key, TTL)$(.$wait)??.unlock()$(.$wait)??,
                     Op::HotLock => self.lock(HOT, TTL)$(.$wait)??.unlock()$(.$wait)??,
                     Op::HotUpdate => _ = self.update(HOT, incremented)$(.$wait)??,
