@@ -24,7 +24,7 @@ fn the_tutorial_shows_this_code() {
 #[should_panic(expected = "was issued twice")]
 fn without_the_fence_an_invoice_is_issued_twice() {
     let sim = Sim::builder().nodes(3).time(Duration::from_secs(40)).shrink_tries(0).build().expect("valid");
-    sim.assert_clean(0..10, || Test::new(issue_invoices));
+    sim.assert_clean(0..20, || Test::new(issue_invoices));
 }
 
 /// Works like the function in `tests.rs`, with the job that lacks the fence.

@@ -7,7 +7,7 @@ use diskeyval_smol::Node;
 #[test]
 fn no_invoice_is_issued_twice() {
     let sim = Sim::builder().nodes(3).time(Duration::from_secs(40)).build().expect("valid");
-    sim.assert_clean(0..10, || Test::new(issue_invoices));
+    sim.assert_clean(0..20, || Test::new(issue_invoices));
 }
 
 async fn issue_invoices(cluster: Cluster) {
