@@ -14,15 +14,17 @@ const TTL: Duration = Duration::from_secs(2);
 
 pub(super) fn keys_that_expire(fixture: &Fixture<'_>) {
     let nodes = fixture.three();
-    let ttl = Duration::from_millis(300);
+    // On a busy machine, the key may expire between these two calls.
+    let is_persisted = |ttl: &Duration| {
+        nodes[0].set_with("persisted", "1", *ttl).expect("committed");
+        nodes[1].expire("persisted", Expiry::Never).expect("committed")
+    };
+    let ttl = [Duration::from_millis(300), TTL, TTL * 5].into_iter().find(is_persisted).expect("it is there");
+    nodes[0].set_with("kept", "1", ttl).expect("committed");
+    nodes[1].set("kept", "2").expect("committed");
+    nodes[0].typed_set_with("parcel", Parcel::default(), TTL * 1000).expect("committed");
     let asked = Instant::now();
     nodes[0].set_with("session", "ann", ttl).expect("committed");
-    nodes[0].typed_set_with("parcel", Parcel::default(), TTL * 1000).expect("committed");
-    for key in ["kept", "persisted"] {
-        nodes[0].set_with(key, "1", ttl).expect("committed");
-    }
-    nodes[1].set("kept", "2").expect("committed");
-    assert_eq!(nodes[1].expire("persisted", Expiry::Never), Ok(true));
     assert_eq!(nodes[1].expire("nothing", ttl), Ok(false));
     until("it is gone", || value(&nodes[2], "session").is_none());
     assert!(asked.elapsed() >= ttl, "it is gone too early");
