@@ -15,7 +15,7 @@ use diskeyval_smol::{Config, Node};
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    tracing_subscriber::fmt().with_writer(std::io::stderr).init();
+    tracing_subscriber::fmt().with_ansi(false).with_writer(std::io::stderr).init();
     let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
     let _signals = node.end_on_signals()?;
     node.wait_serving(Duration::from_secs(60)).await?;
