@@ -199,11 +199,10 @@ impl View {
     #[doc(alias = "walk")]
     pub fn for_each(&self, range: &KeyRange, mut each: impl FnMut(&[u8], &[u8], u64) -> ControlFlow<()>) {
         let mut joined_key = Vec::new();
-        for (key, found) in self.pairs(range) {
-            if each(key.join(&mut joined_key), found.value, found.revision).is_break() {
-                return;
-            }
-        }
+        self.map_range(range).walk(|pair| {
+            let found = pair.found();
+            each(pair.key().join(&mut joined_key), found.value, found.revision)
+        });
     }
 
     /// Returns the keys of a range with their values, sorted by the bytes of the keys. The iterator goes in both directions.

@@ -1,6 +1,8 @@
 //! Pairs of a map between two bounds, forwards and backwards.
 
 use alloc::vec::Vec;
+use core::hint::black_box;
+use core::ops::ControlFlow;
 use core::{mem, ptr};
 
 use super::{INNER_WIDTH, Kind, LEAF_WIDTH, Leaf, Node, Pair, Value, Versioned};
@@ -23,6 +25,21 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Range<'a, V, LEAF, INN
     fn in_one_leaf(&self) -> bool {
         ptr::eq(self.front.leaf, self.back.leaf)
     }
+
+    /// Calls `each` with one pair after the other, until it breaks. This is quicker than the iterator: the pairs of a leaf are
+    /// prefetched together, so the processor waits for memory once for each leaf, and not for each pair.
+    #[inline]
+    pub(crate) fn walk(mut self, mut each: impl FnMut(Pair<'a, V, LEAF>) -> ControlFlow<()>) {
+        loop {
+            let (leaf, last) = (self.front.leaf, self.in_one_leaf());
+            let end = if last { self.back.index } else { leaf.len() };
+            let mut pairs = (self.front.index..end).map(|index| leaf.pair(index));
+            black_box(pairs.clone().fold(0, |sum, pair| sum ^ pair.prefetch()));
+            if pairs.try_for_each(&mut each).is_break() || last || self.front.next_leaf().is_none() {
+                return;
+            }
+        }
+    }
 }
 
 impl<'a, V: Value, const LEAF: usize, const INNER: usize> Iterator for Range<'a, V, LEAF, INNER> {
@@ -40,7 +57,7 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Iterator for Range<'a,
             if last {
                 return None;
             }
-            self.front.free_next_leaf()?;
+            self.front.next_leaf()?;
         }
     }
 }
@@ -106,7 +123,7 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Position<'a, V, LEAF, 
     }
 
     /// Goes to the start of the next leaf. Returns `None` if this is the last one.
-    fn free_next_leaf(&mut self) -> Option<()> {
+    fn next_leaf(&mut self) -> Option<()> {
         loop {
             let (children, index) = self.path.pop()?;
             if let Some(child) = children.get(index + 1) {
