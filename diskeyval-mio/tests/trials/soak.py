@@ -19,6 +19,12 @@ from pathlib import Path
 
 SAMPLE_SECONDS = 2
 
+# While this is the demo's last line, the replicas are in the state in which they are measured.
+AT_REST = "the replicas are at rest"
+
+# Each quarter of a run needs so many samples: three rests.
+LEAST_SAMPLES = 10
+
 # Each measure with its unit, the size of that, and the growth in units that counts as noise.
 MEASURES = {
     "memory": ("MB", 1e6, 2),
@@ -54,7 +60,9 @@ def run(diskeyval: str, results: Path, seed: int, minutes: int) -> None:
         demo, began = subprocess.Popen(command, stdout=output, stderr=output), time.monotonic()
         try:
             while demo.poll() is None:
-                for pid, replica in re.findall(r"process (\d+) runs throughout, with a (\w+) ", log.read_text()):
+                said = log.read_text()
+                replicas = re.findall(r"process (\d+) runs throughout, with a (\w+) ", said)
+                for pid, replica in replicas if said.rstrip().endswith(AT_REST) else []:
                     # The replicas end before the demo. If one ends too early, the demo fails.
                     with contextlib.suppress(OSError, KeyError):
                         print(round(time.monotonic() - began), replica, *measure(pid), sep=",", file=samples)
@@ -78,12 +86,12 @@ def check(results: Path) -> list[str]:
     for replica in ["lasting", "temporary"]:
         own = [row for row in rows if row["replica"] == replica]
         quarters = [[row for row in own if int(row["seconds"]) * 4 // seconds == nth] for nth in range(4)]
-        if min(map(len, quarters)) < max(10, seconds / 4 / SAMPLE_SECONDS / 2):
+        if min(map(len, quarters)) < LEAST_SAMPLES:
             failures.append(f"there are too few samples of the {replica} replica")
             continue
         for name, (unit, size, noise) in MEASURES.items():
             values = [[int(row[name]) / size for row in quarter] for quarter in quarters]
-            # Snapshots and the number of peers make each measure rise and fall. A leak raises the level that it falls to.
+            # The allocator returns memory with a varying delay. A leak raises the level that a measure falls to.
             lows = [statistics.quantiles(one, n=10)[0] for one in values]
             cells = [f"{low:.1f} / {statistics.median(one):.0f} / {max(one):.0f}" for low, one in zip(lows, values)]
             print(f"{replica:10}{name + ' ' + unit:13}", *(f"{cell:>18}" for cell in cells))

@@ -99,10 +99,22 @@ impl Replica {
         kill_process(Pid::from_child(&self.process), signal).map_err(failed)
     }
 
-    pub(super) fn status(&self) -> Option<Value> {
+    /// Sends a command to the control socket, and returns the first line of the answer.
+    fn ask(&self, command: &str) -> Option<String> {
         let mut stream = connect(&self.home.join("data").join(CONTROL_SOCKET)).ok()?;
-        stream.set_read_timeout(Some(PATIENCE)).and_then(|()| stream.write_all(b"status\n")).ok()?;
-        serde_json::from_str(&BufReader::new(stream).lines().next()?.ok()?).ok()
+        stream.set_read_timeout(Some(PATIENCE)).and_then(|()| writeln!(stream, "{command}")).ok()?;
+        BufReader::new(stream).lines().next()?.ok()
+    }
+
+    pub(super) fn status(&self) -> Option<Value> {
+        serde_json::from_str(&self.ask("status")?).ok()
+    }
+
+    pub(super) fn take_snapshot(&self) -> Result<(), String> {
+        match self.ask("snapshot") {
+            Some(answer) if answer.starts_with("ok") => Ok(()),
+            answer => Err(format!("a replica has taken no snapshot: {}", answer.unwrap_or_default())),
+        }
     }
 }
 
@@ -188,6 +200,8 @@ impl Platform {
                 if load.is_light {
                     // By default, both grow for hours, and would hide a leak from the soak.
                     command.env("DISKEYVAL_FLIGHT_BYTES", "256Ki").env("DISKEYVAL_HISTORY_BYTES", "256Ki");
+                    // So would the part of the log that a snapshot leaves, which is a quarter of this.
+                    command.env("DISKEYVAL_DATA", "data").env("DISKEYVAL_COMPACT_EVERY", "1Mi");
                 }
                 command
                     .args(["--log", "info", "demo-service"])

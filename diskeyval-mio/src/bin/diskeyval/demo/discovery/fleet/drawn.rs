@@ -194,15 +194,31 @@ impl Data {
         load.read_back(&self.client, &self.old_keys).map(drop)
     }
 
-    /// Checks the data and replaces it. So the state keeps its size, and the log is compacted every few minutes.
-    fn renew(&mut self, load: &Load) -> Result<(), String> {
+    /// Checks the data, and deletes the large values and the old keys.
+    fn check_and_delete(&mut self, load: &Load) -> Result<(), String> {
         self.check(load)?;
-        for key in mem::replace(&mut self.old_keys, load.take_new_keys()) {
-            self.client.delete(key).map_err(failed)?;
-        }
-        self.version += 1;
-        self.write()
+        let old_keys = mem::replace(&mut self.old_keys, load.take_new_keys());
+        let mut keys = self.values().map(|(key, _)| key).chain(old_keys);
+        keys.try_for_each(|key| self.client.delete(key).map(drop)).map_err(failed)?;
+        // These writes displace the large values from the history, and from the end of the log.
+        (0..500).try_for_each(|_| self.client.set("filler", vec![0; 1000]).map(drop)).map_err(failed)
     }
+}
+
+/// Replaces the data of a soak. In between, the permanent replicas are measured, always in the same state: in a small cluster,
+/// without large values, and after a snapshot. At any other moment, those values and the log would hide a leak.
+fn renew(fleet: &mut Fleet, draw: &mut Draw, data: &mut Data) -> Result<(), String> {
+    fleet.step("the data is read and deleted", Forbidden::Nothing, |fleet| {
+        draw.keep(fleet, VOTERS)?;
+        data.check_and_delete(&fleet.load)
+    })?;
+    fleet.platform.replicas[..fleet.permanent].iter().try_for_each(Replica::take_snapshot)?;
+    fleet.platform.pause(REST)?;
+    // `soak.py` measures while this is the last line.
+    say(format_args!("  the replicas are at rest"));
+    fleet.platform.pause(REST)?;
+    data.version += 1;
+    fleet.step("new data is written", Forbidden::Nothing, |_| data.write())
 }
 
 pub(super) fn play(fleet: &mut Fleet, seed: u64, span: Duration, is_soak: bool) -> Result<(), String> {
@@ -243,8 +259,7 @@ pub(super) fn play(fleet: &mut Fleet, seed: u64, span: Duration, is_soak: bool) 
             fleet.platform.pause(REST)?;
         }
         if is_soak && deck.is_empty() {
-            fleet
-                .step("the data is read and replaced", Forbidden::Nothing, |fleet| data.renew(&fleet.load))?;
+            renew(fleet, draw, &mut data)?;
         }
     }
     data.check(&fleet.load)?;
