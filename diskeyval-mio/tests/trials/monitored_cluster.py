@@ -1,4 +1,4 @@
-"""A cluster of real processes for `alerts.py`, and its metrics."""
+"""A cluster of real processes for trials, and its metrics."""
 
 import contextlib
 import http.client
