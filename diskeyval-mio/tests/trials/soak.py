@@ -57,7 +57,9 @@ def run(diskeyval: str, results: Path, seed: int, minutes: int) -> None:
     print(*command, ">", log, flush=True)
     with log.open("w") as output, (results / "samples.csv").open("w", buffering=1) as samples:
         print("seconds", "replica", *MEASURES, sep=",", file=samples)
-        demo, began = subprocess.Popen(command, stdout=output, stderr=output), time.monotonic()
+        # By default, the allocator returns free pages only when it frees further ones, which a replica at rest may never do.
+        variables = os.environ | {"MIMALLOC_PURGE_DELAY": "0"}
+        demo, began = subprocess.Popen(command, stdout=output, stderr=output, env=variables), time.monotonic()
         try:
             while demo.poll() is None:
                 said = log.read_text()
