@@ -304,7 +304,10 @@ mod tests {
             });
             seen
         };
-        for range in [KeyRange::all(), KeyRange::prefix("key025"), KeyRange::prefix("none")] {
+        // These ranges begin and end at each place of a leaf, and of a batch of leaves.
+        let key = |number: usize| Bytes::from(alloc::format!("key{number:05}"));
+        let ranges = (0..250).map(|number| KeyRange::between(key(number), key(2 * number)));
+        for range in ranges.chain([KeyRange::all(), KeyRange::prefix("key025"), KeyRange::prefix("none")]) {
             let (seen, other) = (walk(&range, usize::MAX), view.clone());
             assert!(seen.iter().map(|(key, found)| (key, found)).eq(other.range(&range)));
         }

@@ -343,6 +343,12 @@ impl<V: Value, const N: usize> Leaf<V, N> {
         self.heads.prefetch() ^ u64::from(self.ends[0] ^ self.ends[N - 1]) ^ self.records.len() as u64
     }
 
+    /// Loads all records into the CPU cache, whose lines have 64 bytes. The result means nothing.
+    #[inline(always)]
+    pub(super) fn prefetch_records(&self) -> u8 {
+        self.records.iter().step_by(64).fold(0, |sum, byte| sum ^ byte)
+    }
+
     /// Returns the pair that probably has this key. Reads only `heads`, and no pair.
     #[inline(always)]
     pub(super) fn guess(&self, key: &[u8]) -> Option<Pair<'_, V, N>> {

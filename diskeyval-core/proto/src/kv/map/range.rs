@@ -7,6 +7,9 @@ use core::{mem, ptr};
 
 use super::{INNER_WIDTH, Kind, LEAF_WIDTH, Leaf, Node, Pair, Value, Versioned};
 
+/// The number of leaves that [`Range::walk`] prefetches together.
+const WALK_BATCH: usize = 8;
+
 /// What is left of the pairs between two bounds, in the order of the keys.
 #[derive(Clone)]
 pub(crate) struct Range<'a, V = Versioned, const LEAF: usize = LEAF_WIDTH, const INNER: usize = INNER_WIDTH> {
@@ -26,17 +29,24 @@ impl<'a, V: Value, const LEAF: usize, const INNER: usize> Range<'a, V, LEAF, INN
         ptr::eq(self.front.leaf, self.back.leaf)
     }
 
-    /// Calls `each` with one pair after the other, until it breaks. This is quicker than the iterator: the pairs of a leaf are
-    /// prefetched together, so the processor waits for memory once for each leaf, and not for each pair.
+    /// Calls `each` with one pair after the other, until it breaks. This is quicker than the iterator: [`WALK_BATCH`] leaves are
+    /// prefetched together, so the processor waits for all of their memory at the same time.
     #[inline]
     pub(crate) fn walk(mut self, mut each: impl FnMut(Pair<'a, V, LEAF>) -> ControlFlow<()>) {
-        loop {
-            let (leaf, last) = (self.front.leaf, self.in_one_leaf());
-            let end = if last { self.back.index } else { leaf.len() };
-            let mut pairs = (self.front.index..end).map(|index| leaf.pair(index));
-            black_box(pairs.clone().fold(0, |sum, pair| sum ^ pair.prefetch()));
-            if pairs.try_for_each(&mut each).is_break() || last || self.front.next_leaf().is_none() {
-                return;
+        let mut batch = Vec::with_capacity(WALK_BATCH);
+        let mut is_at_end = false;
+        while !is_at_end {
+            while !is_at_end && batch.len() < WALK_BATCH {
+                batch.push((self.front.leaf, self.front.index));
+                is_at_end = self.in_one_leaf() || self.front.next_leaf().is_none();
+            }
+            black_box(batch.iter().fold(0, |sum, (leaf, _)| sum ^ leaf.prefetch()));
+            black_box(batch.iter().fold(0, |sum, (leaf, _)| sum ^ leaf.prefetch_records()));
+            for (leaf, start) in batch.drain(..) {
+                let end = if ptr::eq(leaf, self.back.leaf) { self.back.index } else { leaf.len() };
+                if (start..end).try_for_each(|index| each(leaf.pair(index))).is_break() {
+                    return;
+                }
             }
         }
     }
