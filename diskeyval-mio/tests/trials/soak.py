@@ -9,6 +9,7 @@ The demo checks that nothing is lost. docs/src/testing.md describes the method.
 import argparse
 import contextlib
 import csv
+import json
 import os
 import re
 import statistics
@@ -49,6 +50,14 @@ def measure(pid: str) -> list[int]:
     return [memory, len(os.listdir(process / "fd")), int(status["Threads"]), sum(sizes), len(sizes)]
 
 
+def fill_table_of_deletions(diskeyval: str, pid: str) -> None:
+    """A cluster remembers its latest 65,536 deletions. That table would otherwise grow for two hours, like a leak."""
+    batch = [operation for nth in range(256) for operation in ({"set": f"gone/{nth}", "value": ""}, {"delete": f"gone/{nth}"})]
+    lines = f"batch {json.dumps(batch, separators=(',', ':'))}\n" * 256
+    command = [diskeyval, "ctl", "--control", f"/proc/{pid}/cwd/data/control.sock"]
+    subprocess.run(command, input=lines, text=True, stdout=subprocess.DEVNULL, check=True)
+
+
 def run(diskeyval: str, results: Path, seed: int, minutes: int) -> None:
     results.mkdir(parents=True, exist_ok=True)
     (results / "exit-code").unlink(missing_ok=True)
@@ -61,10 +70,16 @@ def run(diskeyval: str, results: Path, seed: int, minutes: int) -> None:
         variables = os.environ | {"MIMALLOC_PURGE_DELAY": "0"}
         demo, began = subprocess.Popen(command, stdout=output, stderr=output, env=variables), time.monotonic()
         try:
+            is_filled = False
             while demo.poll() is None:
                 said = log.read_text()
                 replicas = re.findall(r"process (\d+) runs throughout, with a (\w+) ", said)
-                for pid, replica in replicas if said.rstrip().endswith(AT_REST) else []:
+                is_at_rest = said.rstrip().endswith(AT_REST)
+                if is_at_rest and not is_filled:
+                    fill_table_of_deletions(diskeyval, replicas[0][0])
+                    is_filled = True
+                    continue
+                for pid, replica in replicas if is_at_rest else []:
                     # The replicas end before the demo. If one ends too early, the demo fails.
                     with contextlib.suppress(OSError, KeyError):
                         print(round(time.monotonic() - began), replica, *measure(pid), sep=",", file=samples)
