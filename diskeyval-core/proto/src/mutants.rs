@@ -443,6 +443,8 @@ mutants! {
     LastVotersAreOverdue, "last-voters-are-overdue", "A5", "The last temporary voters are overdue before their deadline, so one successor replaces all.";
     RetryRepeatsEntries, "retry-repeats-entries", "V22", "A follower with a slow disk is sent the same entries in each election timeout.";
     SilentVoterIsNoSuccessor, "silent-voter-is-no-successor", "A6", "The last temporary voters give up on a successor that was promoted just before it paused.";
+    SilentSuccessorHoldsTheMajority, "silent-successor-holds-the-majority", "A6", "Temporary voters that a majority needs wait for a silent successor, although the grace may be cut short.";
+    FirstSuccessorIsTheRest, "first-successor-is-the-rest", "A5", "The last temporary voters give up on paused successors once the first has a vote.";
 }
 
 #[cfg(feature = "mutants")]

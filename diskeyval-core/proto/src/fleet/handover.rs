@@ -21,6 +21,10 @@
 //! | Temporary, and the rest is a minority | the same, but at most [`MINORITY_QUIET`] | the same |
 //! | Temporary, and there is no rest | never | the same |
 //!
+//! If the rest is a minority, a silent successor counts only once the voter is overdue: a grace that is cut short would otherwise
+//! cost the majority. The exception is a voter that has had no rest. Its rest consists of successors, and the first of them would
+//! replace all voters.
+//!
 //! Once a voter is *overdue*, the leader removes the temporary voters that end, with or without successors. Until then, the
 //! cluster survives the loss of the rest instead. A voter cannot take that notice back, so it gives the notice only if the
 //! leader can act on it, or the kill is near.
@@ -156,6 +160,8 @@ pub(crate) struct Handover {
     deadline: Instant,
     /// When the quiet began. `None` while a successor of this temporary voter counts.
     quiet_since: Option<Instant>,
+    /// This temporary voter has had no rest at some time of its handover.
+    had_no_rest: bool,
 }
 
 impl Handover {
@@ -164,7 +170,7 @@ impl Handover {
         mutate!(grace, GraceIgnored => timeout, GraceNeverEnds => grace * 100);
         let time_for_removal = timeout.min(grace / 2);
         let deadline = began + grace.saturating_sub(time_for_removal);
-        Handover { departure, notice: None, timeout, deadline, quiet_since: Some(began) }
+        Handover { departure, notice: None, timeout, deadline, quiet_since: Some(began), had_no_rest: false }
     }
 
     /// Records that a successor has made progress, which restarts the quiet.
@@ -186,7 +192,7 @@ impl Handover {
     /// Returns the next step that is due.
     pub(crate) fn step(&mut self, now: Instant, situation: Situation) -> Option<Step> {
         let quiet = self.update_quiet(now, situation);
-        let is_overdue = self.notice.is_some_and(|notice| notice.is_overdue)
+        let is_overdue = self.is_overdue()
             || now >= self.deadline
             || self.overdue_after(situation).is_some_and(|limit| quiet >= limit);
         mutate!(is_overdue, AwaitedVoterIsOverdue => {
@@ -214,12 +220,22 @@ impl Handover {
         }
     }
 
+    fn is_overdue(&self) -> bool {
+        self.notice.is_some_and(|notice| notice.is_overdue)
+    }
+
     /// Ends or begins the quiet, and returns how long it has lasted.
     fn update_quiet(&mut self, now: Instant, situation: Situation) -> Duration {
         let successor = situation.temporary.map_or(Successor::None, |voter| voter.successor);
+        let rest = situation.temporary.map(|voter| voter.rest);
+        self.had_no_rest |= rest == Some(Rest::None);
+        let had_no_rest = self.had_no_rest;
+        mutate!(had_no_rest, FirstSuccessorIsTheRest => false);
+        let hurries = rest == Some(Rest::Minority) && !had_no_rest && !self.is_overdue();
+        mutate!(hurries, SilentSuccessorHoldsTheMajority => false);
         let counts = match successor {
             Successor::None => false,
-            Successor::Silent => now < self.deadline,
+            Successor::Silent => now < self.deadline && !hurries,
             Successor::Linked => true,
         };
         mutate!(counts, SilentSuccessorIsNone => successor == Successor::Linked);

@@ -78,6 +78,20 @@ fn a_silent_successor_counts_until_the_deadline() {
 }
 
 #[test]
+fn a_voter_that_a_majority_needs_is_overdue_beside_a_silent_successor_but_stays_for_it() {
+    let beside = |rest| steps_of(ending(100, 600), 0, |_| Some(temporary(Successor::Silent, rest)));
+    assert_eq!(beside(Rest::Minority), [0, 50, 600]);
+    assert_eq!(beside(Rest::Majority), [0, 500, 600]);
+}
+
+#[test]
+fn a_voter_that_has_had_no_rest_waits_for_the_second_successor() {
+    let rest = |tenth| if tenth < 90 { Rest::None } else { Rest::Minority };
+    let situation = |tenth| Some(temporary(Successor::Silent, rest(tenth)));
+    assert_eq!(steps_of(ending(100, 600), 0, situation), [0, 500, 600]);
+}
+
+#[test]
 fn the_quiet_begins_when_the_last_successor_goes() {
     let successor = |tenth| if tenth < 200 { Successor::Linked } else { Successor::None };
     let situation = |tenth| Some(temporary(successor(tenth), Rest::Majority));
