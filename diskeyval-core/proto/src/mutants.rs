@@ -436,7 +436,7 @@ mutants! {
     NewcomerReplaysLog, "newcomer-replays-log", "V22", "A new receiver gets the frozen state of a slow one, however long the log after it is.";
     SilentSuccessorIsNone, "silent-successor-is-none", "A5", "A temporary voter gives up on a paused successor before its deadline.";
     SilentSuccessorCountsForEver, "silent-successor-counts-for-ever", "V2", "A temporary voter waits for a dead successor after its deadline.";
-    CrashedSuccessorCounts, "crashed-successor-counts", "A6", "A temporary voter waits for a successor whose port refuses connections.";
+    CrashedSuccessorCounts, "crashed-successor-counts", "A3", "A temporary voter waits for a successor whose port refuses connections.";
     SilentSuccessorIsRemoved, "silent-successor-is-removed", "A6", "A leader removes a paused learner while temporary voters end.";
     MinorityWaitsForHalf, "minority-waits-for-half", "A6", "Temporary voters that a majority needs wait for half of a long handover.";
     MajorityHurries, "majority-hurries", "A5", "A temporary voter is overdue after 5 s, although a majority stays.";

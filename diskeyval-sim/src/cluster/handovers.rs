@@ -51,6 +51,11 @@ impl World<'_> {
             rest: members.map_or(Rest::Minority, |members| self.rest_beside(node, members)),
             has_successor: votes
                 && members.into_iter().flat_map(successors).any(|seat| self.can_succeed(seat)),
+            reaches_successor: votes && members.is_some_and(|members| self.reaches_successor(node, members)),
+            reaches_majority_that_stays: members
+                .is_some_and(|members| self.reaches_majority_that_stays(node, members)),
+            knows_that_all_go: !self.fleet.is_under_pressure
+                && members.is_some_and(|members| self.are_all_others_known_to_go(node, members)),
         };
         // A voter that does not know whether its removal is committed waits for all new voters.
         let names_successor = members.is_some_and(|members| {
@@ -84,8 +89,7 @@ impl World<'_> {
 
     /// Returns `true` if a node is surely linked to another voter that stays.
     fn has_sure_rest(&self, node: usize, members: &Members) -> bool {
-        let others = members.seats.iter().filter(|(id, _)| *id != self.names[node]);
-        let mut running = others.filter_map(|seat| self.process_in(seat));
+        let mut running = self.other_voters(node, members).filter_map(|seat| self.process_in(seat));
         !self.was_disturbed_since(self.now) && running.any(|this| !this.is_ending && !this.is_mute())
     }
 
@@ -103,25 +107,62 @@ impl World<'_> {
         self.process_in(seat).is_some_and(|this| !this.is_ending && !this.was_full && this.life == 1)
     }
 
-    /// Returns the rest of the voters. While links may be down or slow, a node can take the rest for a minority.
-    fn rest_beside(&self, node: usize, members: &Members) -> Rest {
+    /// Returns `true` for the node itself, and for a member that is awake and has a sound connection to the node.
+    fn reaches(&self, node: usize, (id, bound): &Seat) -> bool {
+        let is_reached = |other: usize| {
+            self.is_awake(other)
+                && self.network.are_connected(node, other)
+                && !self.network.is_slowed(node, other)
+                && self.connections(node, other) > 0
+        };
+        let is_member = |other: &usize| self.names[*other] == *id && self.nodes[*other].incarnation == *bound;
+        (0..self.nodes.len()).filter(is_member).any(|other| other == node || is_reached(other))
+    }
+
+    /// Returns `true` if a node reaches a successor, and a majority that can give the successor a vote.
+    fn reaches_successor(&self, node: usize, members: &Members) -> bool {
+        let reaches_majority = |voters: &[Seat]| {
+            voters.is_empty()
+                || voters.iter().filter(|seat| self.reaches(node, seat)).count() > voters.len() / 2
+        };
+        successors(members).any(|seat| self.can_succeed(seat) && self.reaches(node, seat))
+            && reaches_majority(&members.seats)
+            && reaches_majority(&members.outgoing)
+    }
+
+    /// Returns `true` if a node that ends reaches a majority of voters that stay or last.
+    fn reaches_majority_that_stays(&self, node: usize, members: &Members) -> bool {
+        let reached = self.other_voters(node, members).filter(|seat| self.reaches(node, seat));
+        self.is_majority_that_stays(reached, members)
+    }
+
+    /// Returns `true` if those of some voters that stay or last are a majority.
+    fn is_majority_that_stays<'m>(&self, voters: impl Iterator<Item = &'m Seat>, members: &Members) -> bool {
+        let stays =
+            |this: &&Node| !this.is_ending || this.replica.is_some_and(|replica| !self.is_temporary(replica));
+        voters.filter_map(|seat| self.process_in(seat)).filter(stays).count() > members.seats.len() / 2
+    }
+
+    fn other_voters<'m>(&self, node: usize, members: &'m Members) -> impl Iterator<Item = &'m Seat> {
+        members.seats.iter().filter(move |(id, _)| *id != self.names[node])
+    }
+
+    /// Returns `true` if all other voters are temporary, and were asked to end long enough ago.
+    fn are_all_others_known_to_go(&self, node: usize, members: &Members) -> bool {
         let is_known_to_go = |this: &Node| {
             this.replica.is_some_and(|replica| self.is_temporary(replica))
                 && this.handover.asked_at.is_some_and(|at| self.now >= at + NOTICE_ENDING)
         };
-        let is_sure_to_stay =
-            |this: &Node| !this.is_ending || this.replica.is_some_and(|replica| !self.is_temporary(replica));
-        let others = || members.seats.iter().filter(|(id, _)| *id != self.names[node]);
+        self.other_voters(node, members).all(|seat| self.process_in(seat).is_some_and(is_known_to_go))
+    }
+
+    /// Returns the rest of the voters. While links may be down or slow, a node can take the rest for a minority.
+    fn rest_beside(&self, node: usize, members: &Members) -> Rest {
         if self.was_disturbed_since(self.now) || !members.outgoing.is_empty() {
             Rest::Minority
-        } else if others().all(|seat| self.process_in(seat).is_some_and(is_known_to_go)) {
+        } else if self.are_all_others_known_to_go(node, members) {
             Rest::Nobody
-        } else if others()
-            .filter_map(|seat| self.process_in(seat))
-            .filter(|this| is_sure_to_stay(this))
-            .count()
-            > members.seats.len() / 2
-        {
+        } else if self.is_majority_that_stays(self.other_voters(node, members), members) {
             Rest::Majority
         } else {
             Rest::Minority

@@ -28,15 +28,42 @@ pub(crate) struct Surroundings {
     pub(crate) rest: Rest,
     /// It votes, and its log names a successor whose process runs or is paused, has room, and does not end.
     pub(crate) has_successor: bool,
+    /// It reaches such a successor, and a majority of the voters.
+    pub(crate) reaches_successor: bool,
+    /// It reaches a majority of voters that stay or last.
+    pub(crate) reaches_majority_that_stays: bool,
+    /// It has had the time to learn that all other voters end, and take their data with them.
+    pub(crate) knows_that_all_go: bool,
+}
+
+/// The time without a successor.
+#[derive(Clone, Copy, Debug, Hash)]
+struct Quiet {
+    since: Instant,
+    /// Since when the process has had a successor.
+    successor_since: Option<Instant>,
+}
+
+impl Quiet {
+    /// Returns the longest quiet that the process can have measured. It may overlook a successor that has come less than
+    /// `election_timeout` ago, and looks at its successors only from time to time.
+    fn turn(&mut self, clock: Instant, has_successor: bool, election_timeout: Duration) -> Duration {
+        self.successor_since = has_successor.then(|| self.successor_since.unwrap_or(clock));
+        if self.successor_since.is_some_and(|since| clock.since(since) >= election_timeout) {
+            self.since = clock;
+        }
+        clock.since(self.since) + election_timeout / 2
+    }
 }
 
 /// A process that was asked to end. The times are those of its own clock.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(crate) struct Ending {
     began: Instant,
-    quiet_since: Instant,
-    /// Since when it has had a successor.
-    successor_since: Option<Instant>,
+    quiet: Quiet,
+    /// The same, if only the successors count that the process reaches.
+    silence: Quiet,
+    had_no_rest: bool,
     /// The leader may remove it, and other temporary voters that end, without a successor.
     pub(crate) may_be_overdue: bool,
     /// It may stop as a voter.
@@ -45,7 +72,8 @@ pub(crate) struct Ending {
 
 impl Ending {
     pub(crate) fn new(began: Instant) -> Ending {
-        Ending { began, quiet_since: began, successor_since: None, may_be_overdue: false, may_give_up: false }
+        let quiet = Quiet { since: began, successor_since: None };
+        Ending { began, quiet, silence: quiet, had_no_rest: false, may_be_overdue: false, may_give_up: false }
     }
 
     /// Returns whether the deadline has come, from which a silent successor no longer counts.
@@ -53,7 +81,7 @@ impl Ending {
         clock.since(self.began) >= grace.deadline()
     }
 
-    /// The process takes a turn. It may overlook a successor that has come less than `election_timeout` ago.
+    /// The process takes a turn.
     pub(crate) fn turn(
         &mut self,
         clock: Instant,
@@ -63,18 +91,18 @@ impl Ending {
     ) {
         let is_past_deadline = self.is_past_deadline(clock, grace);
         let counts = around.is_temporary && around.has_successor && !is_past_deadline;
-        self.successor_since = counts.then(|| self.successor_since.unwrap_or(clock));
-        if self.successor_since.is_some_and(|since| clock.since(since) >= election_timeout) {
-            self.quiet_since = clock;
-        }
-        // The process looks at its successors only from time to time.
-        let quiet = clock.since(self.quiet_since) + election_timeout / 2;
+        let quiet = self.quiet.turn(clock, counts, election_timeout);
+        let silence = self.silence.turn(clock, around.reaches_successor, election_timeout);
+        self.had_no_rest |= around.knows_that_all_go;
+        let minority_quiet = MINORITY_QUIET.min(grace.handover / 2);
         let overdue_after = match around.rest {
             Rest::Nobody if around.is_temporary => Duration::MAX,
-            Rest::Minority if around.is_temporary => MINORITY_QUIET.min(grace.handover / 2),
+            Rest::Minority if around.is_temporary => minority_quiet,
             Rest::Nobody | Rest::Minority | Rest::Majority => grace.handover / 2,
         };
-        self.may_be_overdue |= is_past_deadline || quiet >= overdue_after;
+        let hurries = around.is_temporary && !around.reaches_majority_that_stays && !self.had_no_rest;
+        self.may_be_overdue |=
+            is_past_deadline || quiet >= overdue_after || hurries && silence >= minority_quiet;
         self.may_give_up |= quiet >= grace.handover;
     }
 }

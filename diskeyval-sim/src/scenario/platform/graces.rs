@@ -32,15 +32,31 @@ pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
     let mut back_at = platform.world.now;
     match kind {
         // A machine shuts down, and its replicas return only afterwards.
-        0 if is_cut_short => platform.end_beside_a_dead_learner(&ending, false)?,
+        0 | 1 if is_cut_short => platform.end_beside_a_dead_learner(&ending, kind == 1)?,
         _ if is_cut_short => platform.stop_within(&ending, SECOND)?,
-        0 => platform.end_beside_a_dead_learner(&ending, true)?,
+        0 => {
+            let is_silent = platform.choices.chance(1, 2);
+            platform.end_beside_a_dead_learner(&ending, is_silent)?;
+            if !is_silent {
+                let have_exited = |platform: &mut Platform<'_, '_>| Ok(platform.have_exited(&ending));
+                platform.wait(
+                    grace.handover,
+                    MS * 100,
+                    "no voter waits for a crashed learner",
+                    have_exited,
+                )?;
+            }
+        }
         1 => platform.end_before_successors_start(&ending, grace)?,
         _ => back_at = platform.end_beside_paused_successors(&ending, grace)?,
     }
     let have_exited = |platform: &mut Platform<'_, '_>| Ok(platform.have_exited(&ending));
     platform.wait(grace.deadline() + grace.handover * 2, MS * 100, "the voters end", have_exited)?;
     platform.world.fleet.grace = None;
+    // A shrunk plan can have lasting voters. They stop with their votes, so deleting them can lose the majority.
+    if !ending.iter().all(|replica| platform.world.is_temporary(*replica)) {
+        return Err(Stop::Disaster);
+    }
     platform.delete_all(&ending);
     platform.add(VOTERS.saturating_sub(platform.world.running(0).len()));
     // The time for mending begins only when the paused successors have returned.
@@ -128,7 +144,7 @@ impl Platform<'_, '_> {
         let count = *self.choices.pick(&[1, ending.len(), ending.len(), VOTERS]);
         let successors = self.add_learners(count)?;
         let longest = *self.choices.pick(&[SECOND * 10, SECOND * 60]);
-        let (first, apart) = (self.choices.span((SECOND * 5, longest)), self.span(SECOND * 5));
+        let (first, apart) = (self.choices.span((SECOND * 5, longest)), self.span(SECOND * 10));
         let (mut away, are_frozen) = (first, self.choices.chance(1, 2));
         let mut back_at = self.world.now;
         for successor in successors {
