@@ -445,6 +445,8 @@ mutants! {
     SilentVoterIsNoSuccessor, "silent-voter-is-no-successor", "A6", "The last temporary voters give up on a successor that was promoted just before it paused.";
     SilentSuccessorHoldsTheMajority, "silent-successor-holds-the-majority", "A6", "Temporary voters that a majority needs wait for a silent successor, although the grace may be cut short.";
     FirstSuccessorIsTheRest, "first-successor-is-the-rest", "A5", "The last temporary voters give up on paused successors once the first has a vote.";
+    AbsentVoterEnds, "absent-voter-ends", "A6", "Temporary voters take a voter that is away for one that ends, and then wait for silent successors.";
+    AbsentRestEndsTheSilence, "absent-rest-ends-the-silence", "A6", "Temporary voters that a majority needs begin their wait anew when the rest returns.";
 }
 
 #[cfg(feature = "mutants")]

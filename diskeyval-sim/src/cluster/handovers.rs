@@ -54,8 +54,7 @@ impl World<'_> {
             reaches_successor: votes && members.is_some_and(|members| self.reaches_successor(node, members)),
             reaches_majority_that_stays: members
                 .is_some_and(|members| self.reaches_majority_that_stays(node, members)),
-            knows_that_all_go: !self.fleet.is_under_pressure
-                && members.is_some_and(|members| self.are_all_others_known_to_go(node, members)),
+            knows_that_all_go: members.is_some_and(|members| self.knows_that_all_go(node, members)),
         };
         // A voter that does not know whether its removal is committed waits for all new voters.
         let names_successor = members.is_some_and(|members| {
@@ -154,6 +153,13 @@ impl World<'_> {
                 && this.handover.asked_at.is_some_and(|at| self.now >= at + NOTICE_ENDING)
         };
         self.other_voters(node, members).all(|seat| self.process_in(seat).is_some_and(is_known_to_go))
+    }
+
+    /// Returns `true` if the notices of all other voters have surely arrived at a node.
+    fn knows_that_all_go(&self, node: usize, members: &Members) -> bool {
+        !self.fleet.is_under_pressure
+            && self.are_all_others_known_to_go(node, members)
+            && self.other_voters(node, members).all(|seat| self.reaches(node, seat))
     }
 
     /// Returns the rest of the voters. While links may be down or slow, a node can take the rest for a minority.

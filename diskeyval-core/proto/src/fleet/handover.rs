@@ -21,9 +21,9 @@
 //! | Temporary, and the rest is a minority | the same, but at most [`MINORITY_QUIET`] | the same |
 //! | Temporary, and there is no rest | never | the same |
 //!
-//! If the rest is a minority, a silent successor counts only once the voter is overdue: a grace that is cut short would otherwise
-//! cost the majority. The exception is a voter that has had no rest. Its rest consists of successors, and the first of them would
-//! replace all voters.
+//! If the rest is a minority, the *silence* decides when the voter is overdue: the quiet, with only linked successors counted. A
+//! grace that is cut short would otherwise cost the majority. The exception is a voter that has seen all voters end. Its rest
+//! consists of successors, and the first of them would replace all voters.
 //!
 //! Once a voter is *overdue*, the leader removes the temporary voters that end, with or without successors. Until then, the
 //! cluster survives the loss of the rest instead. A voter cannot take that notice back, so it gives the notice only if the
@@ -85,6 +85,8 @@ pub(crate) struct Situation {
 pub(crate) struct TemporaryVoter {
     pub(crate) successor: Successor,
     pub(crate) rest: Rest,
+    /// All voters are temporary, and have announced that they end.
+    pub(crate) all_voters_end: bool,
 }
 
 /// The best successor of a voter.
@@ -148,6 +150,31 @@ pub(crate) enum Step {
     Stop(&'static str),
 }
 
+/// Measures the time without a successor.
+#[derive(Clone, Copy, Debug, Hash)]
+struct Wait {
+    /// `None` while a successor counts.
+    since: Option<Instant>,
+}
+
+impl Wait {
+    /// Ends or begins the wait, and returns how long it has lasted.
+    fn update(&mut self, now: Instant, has_successor: bool) -> Duration {
+        if has_successor {
+            self.since = None;
+            return Duration::ZERO;
+        }
+        // The wait begins when this node notices the loss. A pause of its own may have broken its links, and new ones take time.
+        now.since(*self.since.get_or_insert(now))
+    }
+
+    fn restart(&mut self, now: Instant) {
+        if let Some(since) = &mut self.since {
+            *since = now;
+        }
+    }
+}
+
 /// The handover of this node.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Handover {
@@ -158,10 +185,11 @@ pub(crate) struct Handover {
     timeout: Duration,
     /// When the node becomes overdue in any case, because the platform will soon kill it.
     deadline: Instant,
-    /// When the quiet began. `None` while a successor of this temporary voter counts.
-    quiet_since: Option<Instant>,
-    /// This temporary voter has had no rest at some time of its handover.
-    had_no_rest: bool,
+    quiet: Wait,
+    /// The quiet, with only linked successors counted.
+    silence: Wait,
+    /// All voters were temporary and ending at some time of this handover.
+    has_seen_all_voters_end: bool,
 }
 
 impl Handover {
@@ -170,7 +198,16 @@ impl Handover {
         mutate!(grace, GraceIgnored => timeout, GraceNeverEnds => grace * 100);
         let time_for_removal = timeout.min(grace / 2);
         let deadline = began + grace.saturating_sub(time_for_removal);
-        Handover { departure, notice: None, timeout, deadline, quiet_since: Some(began), had_no_rest: false }
+        let wait = Wait { since: Some(began) };
+        Handover {
+            departure,
+            notice: None,
+            timeout,
+            deadline,
+            quiet: wait,
+            silence: wait,
+            has_seen_all_voters_end: false,
+        }
     }
 
     /// Records that a successor has made progress, which restarts the quiet.
@@ -178,23 +215,30 @@ impl Handover {
         if is(Mutant::FixedDeadline) {
             return;
         }
-        if let Some(quiet_since) = &mut self.quiet_since {
-            *quiet_since = now;
-        }
+        self.quiet.restart(now);
+        self.silence.restart(now);
     }
 
     /// Returns `true` if this node has run for longer than `handoverMs`, and stays because a successor could still get its data.
     pub(crate) fn is_held_by_successor(&self, now: Instant) -> bool {
-        self.quiet_since.is_none()
+        self.quiet.since.is_none()
             && self.notice.is_some_and(|notice| now.since(notice.since) >= self.timeout)
     }
 
     /// Returns the next step that is due.
     pub(crate) fn step(&mut self, now: Instant, situation: Situation) -> Option<Step> {
-        let quiet = self.update_quiet(now, situation);
+        self.has_seen_all_voters_end |= situation.temporary.is_some_and(|voter| voter.all_voters_end);
+        let successor = self.successor(situation);
+        let quiet = self.quiet.update(now, self.counts(now, successor));
+        let has_linked_successor = successor == Successor::Linked;
+        mutate!(has_linked_successor, AbsentRestEndsTheSilence => {
+            has_linked_successor || situation.temporary.is_some_and(|voter| voter.rest == Rest::None)
+        });
+        let silence = self.silence.update(now, has_linked_successor);
+        let waited = if self.hurries(situation) { silence } else { quiet };
         let is_overdue = self.is_overdue()
             || now >= self.deadline
-            || self.overdue_after(situation).is_some_and(|limit| quiet >= limit);
+            || self.overdue_after(situation).is_some_and(|limit| waited >= limit);
         mutate!(is_overdue, AwaitedVoterIsOverdue => {
             is_overdue || self.notice.is_some_and(|notice| now.since(notice.since) >= self.timeout / 2)
         });
@@ -224,29 +268,35 @@ impl Handover {
         self.notice.is_some_and(|notice| notice.is_overdue)
     }
 
-    /// Ends or begins the quiet, and returns how long it has lasted.
-    fn update_quiet(&mut self, now: Instant, situation: Situation) -> Duration {
-        let successor = situation.temporary.map_or(Successor::None, |voter| voter.successor);
-        let rest = situation.temporary.map(|voter| voter.rest);
-        self.had_no_rest |= rest == Some(Rest::None);
-        let had_no_rest = self.had_no_rest;
-        mutate!(had_no_rest, FirstSuccessorIsTheRest => false);
-        let hurries = rest == Some(Rest::Minority) && !had_no_rest && !self.is_overdue();
-        mutate!(hurries, SilentSuccessorHoldsTheMajority => false);
+    /// Returns the successor that this node waits for. A node that leaves waits for none.
+    fn successor(&self, situation: Situation) -> Successor {
+        match situation.temporary {
+            Some(voter) if self.departure == Departure::End => voter.successor,
+            _ => Successor::None,
+        }
+    }
+
+    /// Returns `true` if a successor ends the quiet.
+    fn counts(&self, now: Instant, successor: Successor) -> bool {
         let counts = match successor {
             Successor::None => false,
-            Successor::Silent => now < self.deadline && !hurries,
+            Successor::Silent => now < self.deadline,
             Successor::Linked => true,
         };
         mutate!(counts, SilentSuccessorIsNone => successor == Successor::Linked);
         mutate!(counts, SilentSuccessorCountsForEver => successor != Successor::None);
         mutate!(counts, LastHolderGivesUp => false);
-        if counts && self.departure == Departure::End {
-            self.quiet_since = None;
-            return Duration::ZERO;
-        }
-        // The quiet begins when this node notices the loss. A pause of its own may have broken its links, and new ones take time.
-        now.since(*self.quiet_since.get_or_insert(now))
+        counts
+    }
+
+    /// Returns `true` if no silent successor may keep this voter from being overdue.
+    fn hurries(&self, situation: Situation) -> bool {
+        let has_seen_all_voters_end = self.has_seen_all_voters_end;
+        mutate!(has_seen_all_voters_end, FirstSuccessorIsTheRest => false);
+        let is_needed = situation.temporary.is_some_and(|voter| voter.rest == Rest::Minority);
+        let hurries = is_needed && !has_seen_all_voters_end;
+        mutate!(hurries, SilentSuccessorHoldsTheMajority => false);
+        hurries
     }
 
     /// Returns the quiet after which this node is overdue. `None` means never.

@@ -63,7 +63,7 @@ pub(crate) struct Ending {
     quiet: Quiet,
     /// The same, if only the successors count that the process reaches.
     silence: Quiet,
-    had_no_rest: bool,
+    has_seen_all_go: bool,
     /// The leader may remove it, and other temporary voters that end, without a successor.
     pub(crate) may_be_overdue: bool,
     /// It may stop as a voter.
@@ -73,7 +73,14 @@ pub(crate) struct Ending {
 impl Ending {
     pub(crate) fn new(began: Instant) -> Ending {
         let quiet = Quiet { since: began, successor_since: None };
-        Ending { began, quiet, silence: quiet, had_no_rest: false, may_be_overdue: false, may_give_up: false }
+        Ending {
+            began,
+            quiet,
+            silence: quiet,
+            has_seen_all_go: false,
+            may_be_overdue: false,
+            may_give_up: false,
+        }
     }
 
     /// Returns whether the deadline has come, from which a silent successor no longer counts.
@@ -93,14 +100,14 @@ impl Ending {
         let counts = around.is_temporary && around.has_successor && !is_past_deadline;
         let quiet = self.quiet.turn(clock, counts, election_timeout);
         let silence = self.silence.turn(clock, around.reaches_successor, election_timeout);
-        self.had_no_rest |= around.knows_that_all_go;
+        self.has_seen_all_go |= around.knows_that_all_go;
         let minority_quiet = MINORITY_QUIET.min(grace.handover / 2);
         let overdue_after = match around.rest {
             Rest::Nobody if around.is_temporary => Duration::MAX,
             Rest::Minority if around.is_temporary => minority_quiet,
             Rest::Nobody | Rest::Minority | Rest::Majority => grace.handover / 2,
         };
-        let hurries = around.is_temporary && !around.reaches_majority_that_stays && !self.had_no_rest;
+        let hurries = around.is_temporary && !around.reaches_majority_that_stays && !self.has_seen_all_go;
         self.may_be_overdue |=
             is_past_deadline || quiet >= overdue_after || hurries && silence >= minority_quiet;
         self.may_give_up |= quiet >= grace.handover;

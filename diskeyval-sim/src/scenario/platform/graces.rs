@@ -22,8 +22,9 @@ pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
         return platform.scale_to_zero(grace);
     }
     let kind = platform.choices.below(4);
+    // If the grace is cut short or the learner is dead, this voter has to stay.
+    let last = ending[VOTERS - 1];
     if is_cut_short || kind == 0 {
-        // A voter has to stay.
         ending.truncate(platform.count(1, VOTERS - 1));
     } else {
         ending.truncate(*platform.choices.pick(&[1, 2, VOTERS, VOTERS]));
@@ -49,6 +50,9 @@ pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
         }
         1 => platform.end_before_successors_start(&ending, grace)?,
         _ => back_at = platform.end_beside_paused_successors(&ending, grace)?,
+    }
+    if is_cut_short && platform.choices.chance(1, 2) {
+        platform.interrupt(last);
     }
     let have_exited = |platform: &mut Platform<'_, '_>| Ok(platform.have_exited(&ending));
     platform.wait(grace.deadline() + grace.handover * 2, MS * 100, "the voters end", have_exited)?;
@@ -125,6 +129,12 @@ impl Platform<'_, '_> {
         }
         self.pause(SECOND * 5)?;
         self.stop_within(ending, SECOND)
+    }
+
+    /// A voter that stays is frozen or cut off, and returns in time for a removal before the shortest grace ends.
+    fn interrupt(&mut self, voter: usize) {
+        let away = self.span(SECOND * 6);
+        if self.choices.chance(1, 2) { self.freeze(voter, away) } else { self.cut(voter, away) }
     }
 
     /// The first successor starts within the handover, and each further one a little later.

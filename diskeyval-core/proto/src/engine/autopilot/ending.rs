@@ -182,7 +182,11 @@ impl Autopilot {
             Successor::None
         };
         mutate!(successor, LastHolderWaitsForNobody => Successor::Linked);
-        Some(TemporaryVoter { successor, rest: self.rest(node, members) })
+        let rest = self.rest(node, members);
+        let ends = |seat: &Seat| self.departures.contains_key(&seat.id) && !self.is_lasting(node, seat);
+        let all_voters_end = members.seats.iter().all(|seat| seat.id == node.own.id || ends(seat));
+        mutate!(all_voters_end, AbsentVoterEnds => rest == Rest::None);
+        Some(TemporaryVoter { successor, rest, all_voters_end })
     }
 
     /// Returns the learners, new voters and awaited voters that run, have room and do not end, as far as this node knows.

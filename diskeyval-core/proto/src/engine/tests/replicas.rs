@@ -38,6 +38,8 @@ struct Fleet {
     /// What arrives from members at this node is lost.
     deaf: Option<usize>,
     frozen: Option<usize>,
+    /// The machine of this node is gone, without closing its connections.
+    vanished: Option<usize>,
     /// The name omits this node.
     unlisted: Option<usize>,
     stop_grace: Option<Duration>,
@@ -143,7 +145,8 @@ impl Fleet {
                 });
             }
             let is_due = self.engine(node).deadline().is_some_and(|due| due.at <= self.world.now);
-            if (is_due || !self.world.nodes[node].inbox.is_empty()) && self.frozen != Some(node) {
+            let is_awake = self.frozen != Some(node) && self.vanished != Some(node);
+            if is_awake && (is_due || !self.world.nodes[node].inbox.is_empty()) {
                 for effect in self.world.turn(node) {
                     self.perform(node, effect);
                 }

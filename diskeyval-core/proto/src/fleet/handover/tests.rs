@@ -4,7 +4,10 @@ use crate::fleet::ranking::tests::check;
 const TENTH: Duration = Duration::from_millis(100);
 
 fn temporary(successor: Successor, rest: Rest) -> Situation {
-    Situation { temporary: Some(TemporaryVoter { successor, rest }), ..Situation::default() }
+    Situation {
+        temporary: Some(TemporaryVoter { successor, rest, all_voters_end: false }),
+        ..Situation::default()
+    }
 }
 
 /// Returns when a handover announces itself, becomes overdue, and stops. All times are in tenths of a second, and the run ends
@@ -85,10 +88,21 @@ fn a_voter_that_a_majority_needs_is_overdue_beside_a_silent_successor_but_stays_
 }
 
 #[test]
-fn a_voter_that_has_had_no_rest_waits_for_the_second_successor() {
-    let rest = |tenth| if tenth < 90 { Rest::None } else { Rest::Minority };
-    let situation = |tenth| Some(temporary(Successor::Silent, rest(tenth)));
+fn a_voter_that_has_seen_all_voters_end_waits_for_the_second_successor() {
+    let last = TemporaryVoter { successor: Successor::Silent, rest: Rest::None, all_voters_end: true };
+    let all_end = Situation { temporary: Some(last), ..Situation::default() };
+    let situation =
+        |tenth| Some(if tenth < 90 { all_end } else { temporary(Successor::Silent, Rest::Minority) });
     assert_eq!(steps_of(ending(100, 600), 0, situation), [0, 500, 600]);
+}
+
+#[test]
+fn a_rest_that_is_away_delays_a_voter_only_until_it_returns() {
+    for (away, overdue) in [(10..20, 50), (10..70, 70), (0..400, 400)] {
+        let rest = |tenth| if away.contains(&tenth) { Rest::None } else { Rest::Minority };
+        let situation = |tenth| Some(temporary(Successor::Silent, rest(tenth)));
+        assert_eq!(steps_of(ending(100, 600), 0, situation), [0, overdue, 600], "{away:?}");
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The last temporary voters end, with a long grace, beside a voter that is silent.
+//! Temporary voters end, with a long grace, beside a voter or a learner that is silent.
 
 use super::*;
 
@@ -40,4 +40,17 @@ fn they_do_not_wait_for_a_voter_that_has_ended() {
     assert_eq!(stop_and_wait(&mut fleet, &[0], 3), [false; 3]);
     assert_eq!(stop_and_wait(&mut fleet, &[1, 2], 8), [true, false, false]);
     assert_eq!(stop_and_wait(&mut fleet, &[], 3), [true; 3]);
+}
+
+#[test]
+fn they_do_not_wait_for_a_dead_learner_after_the_third_voter_was_away() {
+    let mut fleet = three_voters();
+    fleet.start();
+    fleet.until(|fleet| fleet.engine(3).is_ready());
+    fleet.vanished = Some(3);
+    fleet.frozen = Some(2);
+    assert_eq!(stop_and_wait(&mut fleet, &[0, 1], 6), [false; 3]);
+    fleet.frozen = None;
+    assert_eq!(stop_and_wait(&mut fleet, &[], 3), [true, true, false]);
+    assert!(fleet.engine(2).is_leader());
 }
