@@ -446,7 +446,8 @@ mutants! {
     SilentSuccessorHoldsTheMajority, "silent-successor-holds-the-majority", "A6", "Temporary voters that a majority needs wait for a silent successor, although the grace may be cut short.";
     FirstSuccessorIsTheRest, "first-successor-is-the-rest", "A5", "The last temporary voters give up on paused successors once the first has a vote.";
     AbsentVoterEnds, "absent-voter-ends", "A6", "Temporary voters take a voter that is away for one that ends, and then wait for silent successors.";
-    AbsentRestEndsTheSilence, "absent-rest-ends-the-silence", "A6", "Temporary voters that a majority needs begin their wait anew when the rest returns.";
+    AbsentRestEndsTheSilence, "absent-rest-ends-the-silence", "A6", "Temporary voters that a majority needs begin their wait again when the rest returns.";
+    ReturnedVoterStillEnds, "returned-voter-still-ends", "A6", "Temporary voters wait for silent successors as if all voters ended, although one has started again.";
 }
 
 #[cfg(feature = "mutants")]

@@ -55,6 +55,10 @@ impl World<'_> {
             reaches_majority_that_stays: members
                 .is_some_and(|members| self.reaches_majority_that_stays(node, members)),
             knows_that_all_go: members.is_some_and(|members| self.knows_that_all_go(node, members)),
+            has_restarted_voter: members.is_some_and(|members| {
+                let mut running = self.other_voters(node, members).filter_map(|seat| self.process_in(seat));
+                running.any(|this| this.life > 1 && !this.is_ending)
+            }),
         };
         // A voter that does not know whether its removal is committed waits for all new voters.
         let names_successor = members.is_some_and(|members| {

@@ -22,8 +22,8 @@
 //! | Temporary, and there is no rest | never | the same |
 //!
 //! If the rest is a minority, the *silence* decides when the voter is overdue: the quiet, with only linked successors counted. A
-//! grace that is cut short would otherwise cost the majority. The exception is a voter that has seen all voters end. Its rest
-//! consists of successors, and the first of them would replace all voters.
+//! grace that is cut short would otherwise cost the majority. The exception is a voter that has seen all voters end, and none
+//! of them return. Its rest consists of successors, and the first of them would replace all voters.
 //!
 //! Once a voter is *overdue*, the leader removes the temporary voters that end, with or without successors. Until then, the
 //! cluster survives the loss of the rest instead. A voter cannot take that notice back, so it gives the notice only if the
@@ -87,6 +87,8 @@ pub(crate) struct TemporaryVoter {
     pub(crate) rest: Rest,
     /// All voters are temporary, and have announced that they end.
     pub(crate) all_voters_end: bool,
+    /// A voter that was ending has started again, and stays.
+    pub(crate) has_returned_voter: bool,
 }
 
 /// The best successor of a voter.
@@ -291,10 +293,11 @@ impl Handover {
 
     /// Returns `true` if no silent successor may keep this voter from being overdue.
     fn hurries(&self, situation: Situation) -> bool {
-        let has_seen_all_voters_end = self.has_seen_all_voters_end;
-        mutate!(has_seen_all_voters_end, FirstSuccessorIsTheRest => false);
-        let is_needed = situation.temporary.is_some_and(|voter| voter.rest == Rest::Minority);
-        let hurries = is_needed && !has_seen_all_voters_end;
+        let Some(TemporaryVoter { rest, has_returned_voter, .. }) = situation.temporary else { return false };
+        mutate!(has_returned_voter, ReturnedVoterStillEnds => false);
+        let has_only_successors = self.has_seen_all_voters_end && !has_returned_voter;
+        mutate!(has_only_successors, FirstSuccessorIsTheRest => false);
+        let hurries = rest == Rest::Minority && !has_only_successors;
         mutate!(hurries, SilentSuccessorHoldsTheMajority => false);
         hurries
     }

@@ -34,6 +34,8 @@ pub(crate) struct Surroundings {
     pub(crate) reaches_majority_that_stays: bool,
     /// It has had the time to learn that all other voters end, and take their data with them.
     pub(crate) knows_that_all_go: bool,
+    /// Another voter has started again, and stays.
+    pub(crate) has_restarted_voter: bool,
 }
 
 /// The time without a successor.
@@ -100,7 +102,8 @@ impl Ending {
         let counts = around.is_temporary && around.has_successor && !is_past_deadline;
         let quiet = self.quiet.turn(clock, counts, election_timeout);
         let silence = self.silence.turn(clock, around.reaches_successor, election_timeout);
-        self.has_seen_all_go |= around.knows_that_all_go;
+        self.has_seen_all_go =
+            (self.has_seen_all_go || around.knows_that_all_go) && !around.has_restarted_voter;
         let minority_quiet = MINORITY_QUIET.min(grace.handover / 2);
         let overdue_after = match around.rest {
             Rest::Nobody if around.is_temporary => Duration::MAX,

@@ -52,7 +52,7 @@ pub(super) fn handover(platform: &mut Platform<'_, '_>) -> Checked {
         _ => back_at = platform.end_beside_paused_successors(&ending, grace)?,
     }
     if is_cut_short && platform.choices.chance(1, 2) {
-        platform.interrupt(last);
+        platform.interrupt(last)?;
     }
     let have_exited = |platform: &mut Platform<'_, '_>| Ok(platform.have_exited(&ending));
     platform.wait(grace.deadline() + grace.handover * 2, MS * 100, "the voters end", have_exited)?;
@@ -131,10 +131,21 @@ impl Platform<'_, '_> {
         self.stop_within(ending, SECOND)
     }
 
-    /// A voter that stays is frozen or cut off, and returns in time for a removal before the shortest grace ends.
-    fn interrupt(&mut self, voter: usize) {
+    /// A voter that stays is frozen, cut off or restarted, and returns in time for a removal before the shortest grace ends.
+    fn interrupt(&mut self, voter: usize) -> Checked {
         let away = self.span(SECOND * 6);
-        if self.choices.chance(1, 2) { self.freeze(voter, away) } else { self.cut(voter, away) }
+        match self.choices.below(3) {
+            0 => self.freeze(voter, away),
+            1 => self.cut(voter, away),
+            _ => {
+                // The other voters hear that it ends, too.
+                self.stop_within(&[voter], SECOND)?;
+                self.world.kill_replica(voter);
+                self.pause(SECOND * 2)?;
+                self.world.start_replica(voter);
+            }
+        }
+        Ok(())
     }
 
     /// The first successor starts within the handover, and each further one a little later.

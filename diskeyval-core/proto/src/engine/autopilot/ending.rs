@@ -28,6 +28,11 @@ pub const HANDOVER_LIMIT: Duration = default_handover();
 /// The time to end the leases of the program, so that nobody waits for their times to live. It covers a failover.
 const END_LEASES_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Returns `true` if the link to a voter has closed during the handover of this node, while that voter was ending.
+fn has_ended(node: Facts<'_>, seat: &Seat) -> bool {
+    node.phase.handover().is_some_and(|ending| ending.ended_voters.contains(&seat.id))
+}
+
 impl Autopilot {
     /// Lets the locks that the program still holds outlast the stop that follows, unless no other process could take them.
     pub(in crate::engine) fn prepare_end(&mut self, node: &mut Parts<'_>, asker: Asker, locks: Vec<u64>) {
@@ -186,7 +191,9 @@ impl Autopilot {
         let ends = |seat: &Seat| self.departures.contains_key(&seat.id) && !self.is_lasting(node, seat);
         let all_voters_end = members.seats.iter().all(|seat| seat.id == node.own.id || ends(seat));
         mutate!(all_voters_end, AbsentVoterEnds => rest == Rest::None);
-        Some(TemporaryVoter { successor, rest, all_voters_end })
+        let has_returned_voter =
+            members.seats.iter().any(|seat| has_ended(node, seat) && self.stays(node, seat));
+        Some(TemporaryVoter { successor, rest, all_voters_end, has_returned_voter })
     }
 
     /// Returns the learners, new voters and awaited voters that run, have room and do not end, as far as this node knows.
@@ -213,9 +220,9 @@ impl Autopilot {
 
     /// Returns `true` for a silent voter if no linked one remains. It may be a successor that was promoted just before it paused.
     fn is_awaited_voter(&self, node: Facts<'_>, members: &Membership, seat: &Seat) -> bool {
-        let has_ended = node.phase.handover().is_some_and(|ending| ending.ended_voters.contains(&seat.id));
-        let is_awaited =
-            !has_ended && !node.transport.is_linked(&seat.id) && self.rest(node, members) == Rest::None;
+        let is_awaited = !has_ended(node, seat)
+            && !node.transport.is_linked(&seat.id)
+            && self.rest(node, members) == Rest::None;
         mutate!(is_awaited, SilentVoterIsNoSuccessor => false);
         is_awaited
     }

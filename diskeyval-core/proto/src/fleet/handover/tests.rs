@@ -5,7 +5,7 @@ const TENTH: Duration = Duration::from_millis(100);
 
 fn temporary(successor: Successor, rest: Rest) -> Situation {
     Situation {
-        temporary: Some(TemporaryVoter { successor, rest, all_voters_end: false }),
+        temporary: Some(TemporaryVoter { successor, rest, all_voters_end: false, has_returned_voter: false }),
         ..Situation::default()
     }
 }
@@ -89,11 +89,32 @@ fn a_voter_that_a_majority_needs_is_overdue_beside_a_silent_successor_but_stays_
 
 #[test]
 fn a_voter_that_has_seen_all_voters_end_waits_for_the_second_successor() {
-    let last = TemporaryVoter { successor: Successor::Silent, rest: Rest::None, all_voters_end: true };
+    let last = TemporaryVoter {
+        successor: Successor::Silent,
+        rest: Rest::None,
+        all_voters_end: true,
+        has_returned_voter: false,
+    };
     let all_end = Situation { temporary: Some(last), ..Situation::default() };
     let situation =
         |tenth| Some(if tenth < 90 { all_end } else { temporary(Successor::Silent, Rest::Minority) });
     assert_eq!(steps_of(ending(100, 600), 0, situation), [0, 500, 600]);
+}
+
+#[test]
+fn a_voter_that_starts_again_is_no_successor() {
+    let last = TemporaryVoter {
+        successor: Successor::Silent,
+        rest: Rest::None,
+        all_voters_end: true,
+        has_returned_voter: false,
+    };
+    let returned =
+        TemporaryVoter { rest: Rest::Minority, all_voters_end: false, has_returned_voter: true, ..last };
+    let situation = |tenth| {
+        Some(Situation { temporary: Some(if tenth < 20 { last } else { returned }), ..Situation::default() })
+    };
+    assert_eq!(steps_of(ending(100, 600), 0, situation), [0, 50, 600]);
 }
 
 #[test]
