@@ -137,6 +137,8 @@ impl Platform<'_, '_> {
         match self.choices.below(3) {
             0 => self.freeze(voter, away),
             1 => self.cut(voter, away),
+            // Without a directory, it would return as another node.
+            _ if self.world.setting.memory => self.freeze(voter, away),
             _ => {
                 // The other voters hear that it ends, too.
                 self.stop_within(&[voter], SECOND)?;
