@@ -33,6 +33,7 @@ struct Node {
     /// A reason for patience that its next turn meets, and for how long that reason lasts.
     next_delay: Option<Duration>,
     calm_from: Instant,
+    last_turn: Instant,
     /// Its last turn as a leader, with its term.
     led: Option<(Instant, Term)>,
 }
@@ -73,7 +74,10 @@ impl Calm {
 
     /// Returns whether a node is calm, by its past turns alone.
     pub(crate) fn was_calm(&self, node: usize, clock: Instant) -> bool {
-        clock >= self.nodes[node].calm_from
+        let this = &self.nodes[node];
+        // A pause or a jump of the clock does not count as calm time, however long it is.
+        let undisturbed_until = if this.next_delay.is_some() { this.last_turn } else { clock };
+        undisturbed_until >= this.calm_from
     }
 
     /// Returns whether a node is calm, also after its next turn.
@@ -83,6 +87,7 @@ impl Calm {
 
     pub(super) fn turn(&mut self, turn: &Turn<'_>, members: Option<&Members>) {
         let this = &mut self.nodes[turn.node];
+        this.last_turn = turn.clock;
         let has_new_link = turn.events.iter().any(|event| matches!(event, Event::LinkUp { .. }));
         if has_new_link && members.is_some_and(|members| !members.learners.is_empty()) {
             // A copy for a learner may begin.
