@@ -201,7 +201,7 @@ mod tests {
     use super::*;
     use crate::internal::fixtures::state;
     use crate::kv::Machine;
-    use crate::types::{Batch, Content, Expect, Op, Payload, Write};
+    use crate::types::{Batch, Content, Expect, LeaseAction, LeaseId, Op, Payload, Write};
 
     fn journal(max_bytes: usize) -> (Machine, Journal) {
         let machine = state([]).machine;
@@ -233,6 +233,23 @@ mod tests {
         );
         apply(&mut both, [Op::read_back("note"), Op::delete("none")]);
         assert_eq!(kinds(&mut both.1), [StepKind::Note, StepKind::Nothing]);
+    }
+
+    #[test]
+    fn a_batch_that_revokes_a_lease_reports_each_deletion_once() {
+        let mut both = journal(usize::MAX);
+        apply(&mut both, Op::lease(LeaseAction::Grant(Duration::from_secs(9))));
+        let lease = LeaseId(both.0.applied().0);
+        let set = |key| Op::set(key, "1").expires(lease);
+        apply(&mut both, [set("leased"), set("set again"), Op::set("plain", "1")]);
+        both.1.take();
+
+        let revoke = Op::lease(LeaseAction::Revoke(lease));
+        apply(&mut both, [Op::delete("set again"), set("set again"), revoke, Op::delete("plain")]);
+        let steps = both.1.take().expect("a page").steps;
+        let deletions = steps.iter().filter(|step| step.kind == StepKind::Deleted);
+        let keys: Vec<&[u8]> = deletions.map(|step| &step.key[..]).collect();
+        assert_eq!(keys, ["set again", "plain", "set again", "leased"].map(str::as_bytes));
     }
 
     #[test]

@@ -14,6 +14,8 @@
 //!
 //! The reader finds `b` by its position among the steps. So after a note, an operation without an effect gets a step, too.
 
+use alloc::collections::BTreeMap;
+
 use super::{Journal, StepKind};
 use crate::kv::Decision;
 use crate::types::{Action, Expiry, Index, LeaseAction, Op, OpResult, Operations, Update, WriteResult};
@@ -35,16 +37,22 @@ impl Journal {
             self.push(&op.key, if let Action::Set(value, _) = &op.action { value } else { &[] }, kind);
         }
         if has_revoked {
-            self.record_all_deletions(updates);
+            self.record_revoked_keys(operations, results, updates);
         }
     }
 
-    /// Adds a step for each key that a batch has deleted. Revoking a lease deletes its keys, and only the updates name them.
-    ///
-    /// A key that a `Delete` of the same batch has removed gets a second step. Of our own batches, only that of `unlock --force` has both.
-    fn record_all_deletions(&mut self, updates: &[Update]) {
-        for update in updates.iter().filter(|update| update.value.is_none()) {
-            self.record_update(update);
+    /// Adds a step for each key that went with a revoked lease. Only the updates name these keys, among those that a `Delete` has removed.
+    fn record_revoked_keys(&mut self, operations: &Operations, results: &[OpResult], updates: &[Update]) {
+        let mut last_steps = BTreeMap::new();
+        for (op, result) in operations.iter().zip(results) {
+            if let Some(kind) = effect(&op.action, result) {
+                last_steps.insert(op.key, kind);
+            }
+        }
+        for update in updates {
+            if update.value.is_none() && last_steps.get(&update.key) != Some(&StepKind::Deleted) {
+                self.record_update(update);
+            }
         }
     }
 }
