@@ -130,7 +130,7 @@ impl EventLog {
             }
             Event::DiskFull { node: member, is_full } => match is_full {
                 true => {
-                    info!(target: log::EVENTS, %node, %member, host = host(member), "the disk of a member is full")
+                    info!(target: log::EVENTS, %node, %member, host = host(member), "the disk of a member is full, unless its log says that too many files are open")
                 }
                 false => {
                     info!(target: log::EVENTS, %node, %member, host = host(member), "the disk of a member has room again")

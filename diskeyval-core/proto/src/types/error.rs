@@ -270,7 +270,7 @@ impl fmt::Display for Refusal {
                 for (nth, node) in full.iter().enumerate() {
                     write!(f, "{}{node}", if nth > 0 { ", " } else { "" })?;
                 }
-                f.write_str("; reads go on")
+                f.write_str(" (unless their logs say that too many files are open); reads go on")
             }
             Refusal::Damaged(damage) => write!(f, "this node does not vote, replicate or serve: {damage}"),
             Refusal::SessionEnded => f.write_str("the cluster has ended this node's session"),

@@ -215,7 +215,7 @@ fn members(status: &Status, text: &mut Text) {
     );
     text.gauge(
         "member_disk_full",
-        "1 if the disk of the member is full.",
+        "1 if the disk of the member is full, or the member has too many files open.",
         members().map(|member| (label(&member.node_id), u8::from(member.disk_full))),
     );
     text.gauge(
