@@ -81,8 +81,7 @@ impl Book {
         let all =
             programs::ALL.iter().chain(ready_parts::ALL).chain(dropping::ALL).chain(redis::ALL).copied();
         // Scripts need Lua.
-        let has_lua = cfg!(any(feature = "simulator", feature = "proptest", feature = "arbitrary"));
-        let all = all.filter(move |program| has_lua || !program.ends_with("script"));
+        let all = all.filter(|program| cfg!(feature = "simulator") || !program.ends_with("script"));
         all.filter(|program| self.rounds.get(program).is_none_or(|rounds| *rounds < 3))
     }
 
