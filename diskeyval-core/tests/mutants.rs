@@ -36,7 +36,7 @@ fn a_mutant_acts_while_it_is_armed() {
     arm(Some(Mutant::DeleteEmitsNothing));
     assert_eq!((changes().len(), hits()), (1, 1));
     assert_eq!((changes().len(), hits()), (1, 2));
-    arm(Some(Mutant::VoteNotStored));
+    arm(Some(Mutant::BallotNotRecalled));
     assert_eq!((changes().len(), hits()), (2, 0), "there is no disk, so this one cannot act");
     arm(None);
     assert_eq!((changes().len(), hits()), (2, 0));
