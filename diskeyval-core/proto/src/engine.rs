@@ -195,7 +195,10 @@ impl Engine {
 
     #[cold]
     fn report_step_down(&mut self, why: StepDown) {
-        parts!(self).report_decision(why.to_string());
+        // A node that has stopped or halted can still get turns, in which it only answers requests.
+        if !self.is_over() {
+            parts!(self).report_decision(why.to_string());
+        }
     }
 
     /// Returns when the next turn is due if no input arrives, and why. `None` means never.
