@@ -415,7 +415,7 @@ impl Observer {
             return None;
         }
         let why = if node.raft.store().is_full() || node.snapshots.lacks_room() {
-            "the disk of this replica is full: make room, and it goes on by itself"
+            "the disk of this replica is full, unless its log says that too many files are open: make room, and it goes on by itself"
         } else {
             "this replica waits for its disk to store what it has received"
         };

@@ -274,9 +274,9 @@ impl FlightRecorder {
             Event::Rotten(damage) => Note::Event(format!("repairs a file: {damage}")),
             Event::Damaged(damage) => Note::Event(format!("is damaged: {damage}")),
             Event::PeerDamaged { peer } => Note::Event(format!("learns that {peer} is damaged")),
-            Event::DiskFull { node, is_full: true } => {
-                Note::Event(format!("learns that the disk of {node} is full"))
-            }
+            Event::DiskFull { node, is_full: true } => Note::Event(format!(
+                "learns that the disk of {node} is full, or that too many files are open there"
+            )),
             Event::DiskFull { node, is_full: false } => {
                 Note::Event(format!("learns that the disk of {node} has room"))
             }

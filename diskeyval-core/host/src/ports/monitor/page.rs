@@ -124,7 +124,7 @@ fn member(status: &Status, member: &MemberStatus) -> String {
     }
     troubles.extend(member.trouble.clone());
     if member.disk_full {
-        troubles.push("disk full".into());
+        troubles.push("disk full, or too many open files".into());
     }
     let troubles: String =
         troubles.iter().map(|why| format!("<small class=trouble>{}</small>", escape(why))).collect();

@@ -509,14 +509,19 @@ fn describe_missing_quorum(
     text
 }
 
-/// Returns the nodes with full disks as text; empty if there are none.
+/// Returns the nodes with full disks as text; empty if there are none. A node that lacks file descriptors reports the same to its peers.
 fn describe_full_disks(full: &[NodeId]) -> String {
     match full {
         [] => String::new(),
-        [one] => alloc::format!("the disk of {one} is full"),
+        [one] => {
+            alloc::format!("the disk of {one} is full, unless its log says that too many files are open")
+        }
         more => {
             let names: Vec<String> = more.iter().map(ToString::to_string).collect();
-            alloc::format!("the disks of {} are full", names.join(", "))
+            alloc::format!(
+                "the disks of {} are full, unless their logs say that too many files are open",
+                names.join(", ")
+            )
         }
     }
 }

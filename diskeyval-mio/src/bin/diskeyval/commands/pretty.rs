@@ -255,7 +255,7 @@ fn trouble(member: &Value, status: &Value) -> String {
     let troubles = [
         (member["linked"] == false && !is_unknown).then(|| "not connected".to_owned()),
         member["trouble"].as_str().map(str::to_owned),
-        (member["diskFull"] == true).then(|| "disk full".to_owned()),
+        (member["diskFull"] == true).then(|| "disk full, or too many open files".to_owned()),
         member["snapshotBytes"].as_u64().map(|bytes| format!("has {} of a snapshot", size(bytes))),
         status["trouble"].as_str().filter(|_| member["nodeId"] == status["nodeId"]).map(str::to_owned),
     ];
