@@ -66,6 +66,19 @@ fn a_deletion_after_the_mistake_stays() {
 }
 
 #[test]
+fn a_deleted_key_is_listed_however_its_later_values_have_ended() {
+    let mut node = alone();
+    let before = write(&mut node, &["set other 2"]);
+    let mistake = write(&mut node, &["set p/a 1", "delete p/a"]);
+    write(&mut node, &["setex 0.05 p/a 2", "setex 0.05 p/never-deleted 3", "lock job 600", "unlock job"]);
+    until("the keys expire", || node.json("state") == json!({"other": "2"}));
+
+    // Nobody misses a key that has only expired, or a lock that has come and gone.
+    assert_eq!(undo(&mut node, &format!("\"\" {before} {mistake}")), json!({"writtenSince": ["p/a"]}));
+    assert_eq!(undo(&mut node, &format!("\"\" {before}")), json!({"createdSince": ["p/a"]}));
+}
+
+#[test]
 fn no_key_outlives_its_ttl_and_no_lock_returns() {
     let mut node = alone();
     let before = write(&mut node, &["lock job 600", "setex 600 long 1", "setex 0.05 short 2"]);

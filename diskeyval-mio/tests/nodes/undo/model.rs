@@ -273,6 +273,20 @@ fn a_key_that_goes_and_comes_during_a_deletion_keeps_no_other_from_being_restore
 }
 
 #[test]
+fn a_deleted_key_is_listed_although_its_last_value_had_a_lease() {
+    let dir = Scratch::new();
+    let (node, lease) = start(&dir);
+    for (prefix, first) in [("plain/", Write::Set(0)), ("leased/", Write::SetLeased(0))] {
+        let observed = Observed::new(&node, &lease, prefix.into());
+        observed.write(Write::Set(1));
+        let deletion = observed.delete_prefix(false, vec![vec![first, Write::Delete(0)]]);
+        observed.write(Write::SetLeased(0));
+        observed.write(Write::Delete(0));
+        assert!(!observed.undo(&deletion.expect("a key is deleted")), "the history has the deletion");
+    }
+}
+
+#[test]
 fn each_key_is_restored_exactly_or_listed() {
     let dir = Scratch::new();
     let (node, lease) = start(&dir);

@@ -19,13 +19,28 @@ const BATCH_PAUSE: Duration = Duration::from_secs(3);
 /// A plan whose updates take so many bytes of the history is saved, so that it can be repeated.
 const SAVED_FROM: usize = 1 << 20;
 
+/// The updates of one key after the revision.
+struct Updates {
+    first: Update,
+    last: Update,
+    /// One of the updates has deleted a value that the operator may miss.
+    has_loss: bool,
+}
+
 impl Undo<'_> {
     /// Returns `None` if the history is too short.
     pub(super) fn plan_from_history(&mut self, view: View) -> Result<Option<Vec<Step>>, Error> {
-        let mut updates: BTreeMap<Bytes, [Update; 2]> = BTreeMap::new();
+        let mut updates: BTreeMap<Bytes, Updates> = BTreeMap::new();
         let note = |update: Update| {
-            updates.entry(update.key.clone()).or_insert_with(|| [update.clone(), update.clone()])[1] =
-                update.clone()
+            let of_key = updates.entry(update.key.clone()).or_insert_with(|| Updates {
+                first: update.clone(),
+                last: update.clone(),
+                has_loss: false,
+            });
+            // Without UNTIL, the list would have every lock that has come and gone.
+            of_key.has_loss |= update.cause == Cause::Deleted
+                && (self.until.is_some() || view.lifetime_before(&update) != Lifetime::Leased);
+            of_key.last = update;
         };
         if !replay(self.node, &KeyRange::prefix(&self.prefix[..]), self.after, &view, note)? {
             return Ok(None);
@@ -43,8 +58,8 @@ impl Undo<'_> {
         Ok(Some(plan))
     }
 
-    /// Decides about a key, given its first and its last update after the revision.
-    fn decide(&mut self, view: &View, [first, last]: &[Update; 2]) -> Option<Step> {
+    /// Returns the step that brings a key back, or else notes whether the key is to be listed.
+    fn decide(&mut self, view: &View, Updates { first, last, has_loss }: &Updates) -> Option<Step> {
         let key = last.key.clone();
         let is_in_time = self.until.is_none_or(|until| last.revision <= until);
         // A deletion of many pages takes a while, and a key that was written until its turn gets that value back.
@@ -61,8 +76,8 @@ impl Undo<'_> {
         let fate = if value == last.value && (value.is_none() || !is_undone) {
             let is_lost = self.until.is_none_or(|until| first.revision <= until)
                 && !is_undone
-                && last.cause == Cause::Deleted
-                && view.lifetime_before(last) != Lifetime::Leased;
+                && last.value.is_none()
+                && *has_loss;
             is_lost.then_some(if is_in_time { Fate::CreatedSince } else { Fate::WrittenSince })?
         } else if is_undone || lifetime == Lifetime::Leased {
             let unchanged =
