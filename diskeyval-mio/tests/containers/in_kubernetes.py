@@ -218,14 +218,22 @@ def deployment(images: list[Path]) -> None:
     lose_all_pods()
 
 
+def assert_majority_on_machine_is_reported(load: Load) -> None:
+    """Three voters on two machines: each replica has to name the machine that has two of them."""
+    machines = [status["machine"] for status in load.settle()]
+    assert len(set(machines)) == 2, machines
+    report = f"the machine {max(machines, key=machines.count)} has 2 of 3 voters"
+    until(f"all replicas say that {report}", lambda: all(report in status["health"] for status in load.settle()))
+
+
 def scaling(images: list[Path]) -> None:
     grow_to_three_zones(images)
     load = install_shop()
     with load.case("scaling to 12", 12):
         scale("deployment", "shop", 12)
         assert_three_zones(load, 12)
-    # Kubernetes does not look at zones when it scales down, and two machines have only two of them.
-    load.accepted_problems.add("majority_in_zone")
+    # Kubernetes does not look at zones when it scales down, and the drain leaves two machines in two zones.
+    load.accepted_problems |= {"majority_in_zone", "majority_on_machine"}
     with load.case("scaling back to 3"):
         for status in load.settle(12):
             if status["standing"]["is"] == "member":
@@ -234,6 +242,7 @@ def scaling(images: list[Path]) -> None:
         say(f"the voters went first; the pods are on {[pod['spec']['nodeName'] for pod in pods('shop')]}")
     with load.case("eviction of the leader"):
         sh(drain(leader(load)["machine"]))
+    assert_majority_on_machine_is_reported(load)
     assert_no_restart("shop")
 
 
@@ -248,10 +257,12 @@ def machines(images: list[Path]) -> None:
         sh(manual("--replicas $count"))
         assert voting_machines(load, 3) == {"m1", "m2", "m3"}
         assert "All voters" not in until("the cluster is healthy", lambda: health(load))
+    load.accepted_problems.add("majority_on_machine")
     with load.case("loss of the pods on the machine of the leader"):
         machine = leader(load)["machine"]
         sh(f"kubectl cordon {machine}")
         lose([pod["metadata"]["name"] for pod in pods("shop") if pod["spec"]["nodeName"] == machine])
+    assert_majority_on_machine_is_reported(load)
     sh("""
         sed -i '/^  replicas:/d' docs/deploy/shop.yaml
         kubectl apply set-last-applied -f docs/deploy/shop.yaml
