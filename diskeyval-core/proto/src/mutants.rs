@@ -448,6 +448,7 @@ mutants! {
     AbsentVoterEnds, "absent-voter-ends", "A6", "Temporary voters take a voter that is away for one that ends, and then wait for silent successors.";
     AbsentRestEndsTheSilence, "absent-rest-ends-the-silence", "A6", "Temporary voters that a majority needs begin their wait again when the rest returns.";
     ReturnedVoterStillEnds, "returned-voter-still-ends", "A6", "Temporary voters wait for silent successors as if all voters ended, although one has started again.";
+    LaggingRestIsNoSuccessor, "lagging-rest-is-no-successor", "A6", "Temporary voters that a majority needs stop with their votes while the voter that stays has not caught up.";
 }
 
 #[cfg(feature = "mutants")]

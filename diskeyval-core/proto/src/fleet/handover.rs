@@ -8,7 +8,8 @@
 //! - The *deadline* is `handoverMs` before the platform kills the process, but no earlier than half of the grace.
 //! - A *successor* is a learner or a new voter that has joined, has room, and does not end. Until the deadline it counts even
 //!   if it is silent, since it may only be paused, but not if its port refuses connections. Afterwards it needs a link, and so
-//!   does a majority. If there is no rest, a silent voter that is not known to end counts, too.
+//!   does a majority. If there is no rest, a silent voter that is not known to end counts, too. If the rest is a minority,
+//!   its voters that stay count once this node is overdue.
 //! - The *quiet* is the time without a report of a successor's progress and, for a temporary voter, without a successor.
 //! - The *rest* are the other voters that are linked, and stay or last.
 //!

@@ -196,7 +196,7 @@ impl Autopilot {
         Some(TemporaryVoter { successor, rest, all_voters_end, has_returned_voter })
     }
 
-    /// Returns the learners, new voters and awaited voters that run, have room and do not end, as far as this node knows.
+    /// Returns the learners, and the new, awaited and inheriting voters, that run, have room and do not end, as far as this node knows.
     fn successors<'m>(&self, node: Facts<'_>, members: &'m Membership) -> Vec<&'m Seat> {
         // A new voter is a successor until both entries of its change are committed.
         let is_being_replaced = node.raft.may_still_be_needed();
@@ -205,7 +205,9 @@ impl Autopilot {
         let new_voters = members.seats.iter().filter(|seat| {
             let is_new = is_being_replaced || is_incoming(seat);
             mutate!(is_new, NewVoterIsNoSuccessor => false);
-            is_new || self.is_awaited_voter(node, members, seat)
+            is_new
+                || self.is_awaited_voter(node, members, seat)
+                || self.is_inheriting_voter(node, members, seat)
         });
         let can_take_data = |seat: &&Seat| {
             let is_gone = node.transport.is_gone(&seat.id);
@@ -227,6 +229,16 @@ impl Autopilot {
         is_awaited
     }
 
+    /// Returns `true` for a voter of a minority that stays, once this node is overdue. The leader can leave the cluster to that
+    /// minority only after it has caught up.
+    fn is_inheriting_voter(&self, node: Facts<'_>, members: &Membership, seat: &Seat) -> bool {
+        let inherits = self.notice_of(node, &node.own.id).is_some_and(|notice| notice.is_overdue)
+            && self.stays(node, seat)
+            && self.rest(node, members) == Rest::Minority;
+        mutate!(inherits, LaggingRestIsNoSuccessor => false);
+        inherits
+    }
+
     /// Returns how many of the other voters are linked, and stay or last.
     fn rest(&self, node: Facts<'_>, members: &Membership) -> Rest {
         let remains = |seat: &&Seat| {
@@ -245,12 +257,18 @@ impl Autopilot {
         if !node.phase.handover()?.handover.is_held_by_successor(node.now) {
             return None;
         }
+        let members = node.members()?;
         let describe = |seat: &&Seat| {
-            let state =
-                if node.transport.is_linked(&seat.id) { "has no vote yet" } else { "does not answer" };
+            let state = if !node.transport.is_linked(&seat.id) {
+                "does not answer"
+            } else if self.is_inheriting_voter(node, members, seat) && members.seat(&seat.id).is_some() {
+                "has not taken over yet"
+            } else {
+                "has no vote yet"
+            };
             format!("{} {state}", seat.id)
         };
-        let successors: Vec<String> = self.successors(node, node.members()?).iter().map(describe).collect();
+        let successors: Vec<String> = self.successors(node, members).iter().map(describe).collect();
         Some(format!(
             "this voter is ending, but its copy of the data goes with it, so it waits for a successor: {}",
             successors.join(", ")
@@ -259,9 +277,10 @@ impl Autopilot {
 
     /// Takes the steps that are due. Returns `true` once the handover is over.
     pub(in crate::engine) fn continue_handover(&mut self, node: &mut Parts<'_>, observer: &Observer) -> bool {
-        let Some(ending) = node.phase.handover() else { return false };
-        let situation = self.situation(node.facts(), observer, ending);
-        while let Phase::HandingOver(ending) = node.phase
+        // A notice can change the situation, since an overdue voter has more successors.
+        while let Some(ending) = node.phase.handover()
+            && let situation = self.situation(node.facts(), observer, ending)
+            && let Phase::HandingOver(ending) = node.phase
             && let Some(step) = ending.handover.step(node.now, situation)
         {
             match step {

@@ -44,6 +44,8 @@ struct Fleet {
     unlisted: Option<usize>,
     stop_grace: Option<Duration>,
     has_disks: bool,
+    /// The disks do not outlive their replicas.
+    is_temporary: bool,
     /// The memory of each process, from which its quota follows. With `None`, the quota is [`QUOTA`].
     memory_bytes: Option<usize>,
     disks: Vec<Directory>,
@@ -83,7 +85,9 @@ impl Fleet {
         let mut config = if self.has_disks { config.persist("data") } else { config };
         config.node_id = self.world.nodes[node].id.clone();
         config.founding_grace = Duration::from_millis(100);
-        config.discovery.as_mut().expect("it discovers").stop_grace = self.stop_grace;
+        let discovery = config.discovery.as_mut().expect("it discovers");
+        discovery.stop_grace = self.stop_grace;
+        discovery.temporary |= self.is_temporary;
         if let Some(persistence) = &mut config.persistence {
             persistence.compact_every = 1 << 20;
         }

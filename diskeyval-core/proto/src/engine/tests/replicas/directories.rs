@@ -5,7 +5,7 @@ use crate::explain::problems::{ProblemKind, problems};
 use crate::types::FileName;
 
 impl Fleet {
-    fn heal_disk(&mut self) {
+    pub(super) fn heal_disk(&mut self) {
         let (node, waiting) = self.hung.take().expect("a disk hangs");
         for (op, what) in waiting {
             self.perform(node, Effect::Disk { op, what });

@@ -1,14 +1,27 @@
-//! Temporary voters end, with a long grace, beside a voter or a learner that is silent.
+//! Temporary voters end, with a long grace, beside a voter or a learner that is silent, or whose disk hangs.
 
 use super::*;
 
 fn three_voters() -> Fleet {
-    let mut fleet = Fleet { stop_grace: Some(Duration::from_secs(120)), ..Fleet::default() };
+    with_three_voters(Fleet { stop_grace: Some(Duration::from_secs(120)), ..Fleet::default() })
+}
+
+fn with_three_voters(mut fleet: Fleet) -> Fleet {
     (0..3).for_each(|_| fleet.start());
     fleet.until(|fleet| {
         let is_voter = |node| fleet.engine(node).status().standing == Standing::Member;
         fleet.running().all(|node| fleet.engine(node).is_ready() && is_voter(node))
     });
+    fleet
+}
+
+/// Returns three temporary voters. The disk of the third hangs, and lacks the last write.
+fn two_voters_and_a_hung_one(stop_grace: Option<Duration>) -> Fleet {
+    let mut fleet =
+        with_three_voters(Fleet { stop_grace, has_disks: true, is_temporary: true, ..Fleet::default() });
+    assert!(!fleet.engine(2).is_leader());
+    fleet.hung = Some((2, Vec::new()));
+    fleet.set(0, "last");
     fleet
 }
 
@@ -53,4 +66,32 @@ fn they_do_not_wait_for_a_dead_learner_after_the_third_voter_was_away() {
     fleet.frozen = None;
     assert_eq!(stop_and_wait(&mut fleet, &[], 3), [true, true, false]);
     assert!(fleet.engine(2).is_leader());
+}
+
+#[test]
+fn they_wait_for_a_voter_whose_disk_hangs_which_then_keeps_the_last_write() {
+    for grace in [None, Some(Duration::from_secs(120))] {
+        let mut fleet = two_voters_and_a_hung_one(grace);
+        assert_eq!(stop_and_wait(&mut fleet, &[0, 1], 40), [false; 3]);
+        let told = format!("{:?}", fleet.engine(0).status());
+        assert!(told.contains("waits for a successor: n02 has not taken over yet"), "{told}");
+        fleet.heal_disk();
+        assert_eq!(stop_and_wait(&mut fleet, &[], 2), [true, true, false]);
+        assert_eq!(fleet.get(2, "k", Read::Linearizable).as_deref(), Some(&b"last"[..]));
+    }
+}
+
+#[test]
+fn they_wait_no_longer_once_the_voter_whose_disk_hangs_has_crashed_or_ends() {
+    for crashes in [true, false] {
+        let mut fleet = two_voters_and_a_hung_one(Some(Duration::from_secs(120)));
+        assert_eq!(stop_and_wait(&mut fleet, &[0, 1], 20), [false; 3]);
+        if crashes {
+            fleet.kill(2);
+        } else {
+            fleet.world.ask(2, Request::Stop, Duration::from_secs(3600));
+        }
+        fleet.pass(Duration::from_secs(14));
+        assert!(fleet.engine(0).is_over() && fleet.engine(1).is_over(), "crashes: {crashes}");
+    }
 }
