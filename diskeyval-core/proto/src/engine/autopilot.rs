@@ -68,6 +68,8 @@ pub(super) struct Autopilot {
     pub(super) has_settled: bool,
     /// The obstacles that were last reported, so that only new ones cause an event.
     obstacles: Vec<String>,
+    /// Why this node has not stopped yet. Unlike the other obstacles, this one is also reported during a change.
+    handover_obstacle: Option<String>,
 }
 
 impl Autopilot {
@@ -89,6 +91,7 @@ impl Autopilot {
             ending_since: None,
             has_settled: settings.discovery.is_none(),
             obstacles: Vec::new(),
+            handover_obstacle: None,
         }
     }
 }
@@ -130,6 +133,7 @@ impl Autopilot {
             node.transport.set_pace(pace, focus);
             self.report_obstacles(node, observer, obstacles);
         }
+        self.report_obstacle_of_handover(node);
     }
 
     /// Schedules the next check, unless there is nothing to check.

@@ -196,7 +196,8 @@ impl Autopilot {
         Some(TemporaryVoter { successor, rest, all_voters_end, has_returned_voter })
     }
 
-    /// Returns the learners, and the new, awaited and inheriting voters, that run, have room and do not end, as far as this node knows.
+    /// Returns the learners, new voters and awaited voters that run, have room and do not end, as far as this node knows, and the
+    /// inheriting voters.
     fn successors<'m>(&self, node: Facts<'_>, members: &'m Membership) -> Vec<&'m Seat> {
         // A new voter is a successor until both entries of its change are committed.
         let is_being_replaced = node.raft.may_still_be_needed();
@@ -205,9 +206,7 @@ impl Autopilot {
         let new_voters = members.seats.iter().filter(|seat| {
             let is_new = is_being_replaced || is_incoming(seat);
             mutate!(is_new, NewVoterIsNoSuccessor => false);
-            is_new
-                || self.is_awaited_voter(node, members, seat)
-                || self.is_inheriting_voter(node, members, seat)
+            is_new || self.is_awaited_voter(node, members, seat)
         });
         let can_take_data = |seat: &&Seat| {
             let is_gone = node.transport.is_gone(&seat.id);
@@ -217,7 +216,14 @@ impl Autopilot {
                 && !self.departures.contains_key(&seat.id)
                 && !node.raft.is_disk_full(&seat.id)
         };
-        members.learners.iter().chain(new_voters).filter(can_take_data).collect()
+        let mut successors: Vec<&Seat> =
+            members.learners.iter().chain(new_voters).filter(can_take_data).collect();
+        for seat in members.seats.iter().filter(|seat| self.is_inheriting_voter(node, members, seat)) {
+            if !successors.iter().any(|successor| successor.id == seat.id) {
+                successors.push(seat);
+            }
+        }
+        successors
     }
 
     /// Returns `true` for a silent voter if no linked one remains. It may be a successor that was promoted just before it paused.
@@ -230,7 +236,7 @@ impl Autopilot {
     }
 
     /// Returns `true` for a voter of a minority that stays, once this node is overdue. The leader can leave the cluster to that
-    /// minority only after it has caught up.
+    /// minority only after it has caught up. A full disk makes no difference, since a stop would lose the majority all the same.
     fn is_inheriting_voter(&self, node: Facts<'_>, members: &Membership, seat: &Seat) -> bool {
         let inherits = self.notice_of(node, &node.own.id).is_some_and(|notice| notice.is_overdue)
             && self.stays(node, seat)
@@ -261,8 +267,8 @@ impl Autopilot {
         let describe = |seat: &&Seat| {
             let state = if !node.transport.is_linked(&seat.id) {
                 "does not answer"
-            } else if self.is_inheriting_voter(node, members, seat) && members.seat(&seat.id).is_some() {
-                "has not taken over yet"
+            } else if members.seat(&seat.id).is_some() {
+                "is a voter, but this node is not removed yet (the disk of any voter may be full or hung)"
             } else {
                 "has no vote yet"
             };

@@ -29,11 +29,19 @@ impl Autopilot {
             }
             _ => obstacles.extend(self.obstacles_of_a_member(node.facts(), replicas)),
         }
-        obstacles.extend(self.obstacle_of_handover(node.facts()));
         for why in obstacles.iter().filter(|why| !self.obstacles.contains(why)) {
             node.effects.push_back(Effect::Event(Event::Obstacle { why: why.clone() }));
         }
         self.obstacles = obstacles;
+    }
+
+    /// Emits an event if the reason why this node has not stopped is new.
+    pub(super) fn report_obstacle_of_handover(&mut self, node: &mut Parts<'_>) {
+        let obstacle = node.transport.discovery().and_then(|_| self.obstacle_of_handover(node.facts()));
+        if let Some(why) = obstacle.as_ref().filter(|_| obstacle != self.handover_obstacle) {
+            node.effects.push_back(Effect::Event(Event::Obstacle { why: why.clone() }));
+        }
+        self.handover_obstacle = obstacle;
     }
 
     /// Returns the problems that discovery shows: its own trouble, mismatched replicas, and duplicate ids.
@@ -107,7 +115,7 @@ impl Autopilot {
         Some(DiscoveryStatus {
             addresses: replicas.targets.iter().map(describe).collect(),
             decisions: decisions.iter().cloned().collect(),
-            obstacles: self.obstacles.clone(),
+            obstacles: self.obstacles.iter().chain(&self.handover_obstacle).cloned().collect(),
             voters: self.discovery.as_ref()?.voters,
             other_cluster: other.and_then(|(address, replica)| mismatch(address, replica, &own)),
         })

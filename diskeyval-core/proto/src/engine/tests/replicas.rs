@@ -17,7 +17,7 @@ use core::time::Duration;
 use crate::client::Uplink;
 use crate::engine::Engine;
 use crate::engine::parts::parts;
-use crate::io::{Answer, DiskOp, Effect, Event, Input, Read, Request, Watched};
+use crate::io::{Answer, DiskError, DiskOp, Effect, Event, Input, Read, Request, Watched};
 use crate::prng::Seed;
 use crate::testkit::{Directory, Node, World, id};
 use crate::types::{
@@ -51,6 +51,8 @@ struct Fleet {
     disks: Vec<Directory>,
     /// The node whose disk hangs, and the operations that wait there.
     hung: Option<(usize, Vec<(OpId, DiskOp)>)>,
+    /// The node whose disk takes no more files.
+    full: Option<usize>,
     starts: u64,
     largest_send: usize,
 }
@@ -181,7 +183,9 @@ impl Fleet {
             Effect::Disk { op, what } => match self.hung.as_mut().filter(|(hung, _)| *hung == node) {
                 Some((_, waiting)) => waiting.push((op, what)),
                 None => {
-                    let result = self.disks[node].perform(&what);
+                    let is_refused = self.full == Some(node) && matches!(what, DiskOp::Create { .. });
+                    let result =
+                        if is_refused { Err(DiskError::Full) } else { self.disks[node].perform(&what) };
                     self.world.nodes[node].inbox.push(Input::Disk { op, result });
                 }
             },
