@@ -95,31 +95,74 @@ impl Hosts {
         self.0.get(id).map(String::as_str)
     }
 
-    /// Writes `ID on HOST` where a text first names a replica. Commands in backticks stay as they are.
+    /// Writes `ID on HOST` where a text first names a replica. Addresses, paths, and commands in backticks stay as they are.
+    ///
+    /// An id such as `a` or `1` may also be a word or a number of the text, so its host follows the text.
     pub fn add_to(&self, text: &str) -> String {
-        let ends_word = |char: char| !char.is_ascii_alphanumeric() && !"_-".contains(char);
+        let ends_word = |char: char| !char.is_ascii_alphanumeric() && !"_-.:/".contains(char);
         let (mut written, mut named, mut is_quoted) = (String::new(), Vec::new(), false);
+        let mut after_text = Vec::new();
         for part in text.split_inclusive(ends_word) {
-            let (word, end) = part.split_at(part.trim_end_matches(ends_word).len());
+            let word = part.trim_end_matches(ends_word).trim_end_matches(['.', ':']);
+            let end = &part[word.len()..];
             written += word;
             if let Some(host) = self.get(word).filter(|_| !is_quoted && !named.contains(&word)) {
-                written.extend([" on ", host]);
+                if word != text && is_word_or_number(word) {
+                    after_text.push(["node ", word, " is on ", host].concat());
+                } else {
+                    written.extend([" on ", host]);
+                }
                 named.push(word);
             }
             written += end;
-            is_quoted ^= end == "`";
+            is_quoted ^= end.ends_with('`');
+        }
+        if !after_text.is_empty() {
+            written.extend([" (", &after_text.join(", "), ")"]);
         }
         written
     }
+}
+
+/// Returns `true` if an id has only letters, or none.
+fn is_word_or_number(id: &str) -> bool {
+    id.bytes().all(|byte| byte.is_ascii_alphabetic()) || !id.bytes().any(|byte| byte.is_ascii_alphabetic())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn hosts(ids: [&str; 2]) -> Hosts {
+        Hosts([(ids[0].into(), "web".into()), (ids[1].into(), "db".into())].into())
+    }
+
     #[test]
     fn a_host_is_named_once_and_never_within_a_command_or_another_word() {
-        let hosts = Hosts([("n-1".into(), "web".into())].into());
+        let hosts = hosts(["n-1", "n.2"]);
         assert_eq!(hosts.add_to("`remove n-1`: n-10, n-1. n-1"), "`remove n-1`: n-10, n-1 on web. n-1");
+        assert_eq!(
+            hosts.add_to("`a n-1 b` (n-1: refused; n.2)"),
+            "`a n-1 b` (n-1 on web: refused; n.2 on db)"
+        );
+    }
+
+    #[test]
+    fn an_address_or_a_path_is_no_id() {
+        let text = "127.0.0.1:7000, 1.5 s, n1.shop.svc:7000, n1:7000, [fd00::n1]:1, /data/n1/wal";
+        assert_eq!(hosts(["1", "n1"]).add_to(text), text);
+    }
+
+    #[test]
+    fn an_id_that_may_be_a_word_or_a_number_gets_its_host_after_the_text() {
+        assert_eq!(
+            hosts(["1", "3"]).add_to("1 of 3 members within reach of 1"),
+            "1 of 3 members within reach of 1 (node 1 is on web, node 3 is on db)"
+        );
+        assert_eq!(
+            hosts(["a", "n2"]).add_to("a majority needs n2"),
+            "a majority needs n2 on db (node a is on web)"
+        );
+        assert_eq!(hosts(["a", "2"]).add_to("a"), "a on web");
     }
 }
