@@ -362,7 +362,18 @@ fn leader_and_spare_follower(world: &World<'_>, core: &[usize]) -> Option<(usize
 fn the_members(world: &mut World<'_>, bounds: &Bounds) -> Result<Vec<usize>, Violation> {
     let are_settled =
         |world: &World<'_>| world.members_in_the_end().is_some_and(|members| settled(world, &members));
-    must(world, "V1", bounds.leader + bounds.members, "the membership changes do not end", are_settled)?;
+    let (within, otherwise) = (bounds.leader + bounds.members, "the membership changes do not end");
+    must(world, "V1", within, otherwise, are_settled)?;
+    if world.setting.reshape.is_some_and(|reshape| reshape.twin) {
+        // In any election, the second process with an id may take the seat of the first. So the members are known only after the
+        // election of the preferred leader. V12 checks that it comes.
+        let has_preferred_leader = |world: &World<'_>| {
+            let is_preferred = |members: Vec<usize>| leaders::has_preferred_leader(world, &members).is_ok();
+            world.members_in_the_end().is_some_and(is_preferred)
+        };
+        world.run(world.now + bounds.election * 50, has_preferred_leader)?;
+        must(world, "V1", within, otherwise, are_settled)?;
+    }
     Ok(world.members_in_the_end().unwrap_or_default())
 }
 

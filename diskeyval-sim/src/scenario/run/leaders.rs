@@ -133,7 +133,7 @@ fn keeps_leader(
 }
 
 /// Checks that no voter of the core has a higher priority than the leader.
-fn has_preferred_leader(world: &World<'_>, core: &[usize]) -> Result<(), Violation> {
+pub(super) fn has_preferred_leader(world: &World<'_>, core: &[usize]) -> Result<(), Violation> {
     // A preferred member whose connections flap keeps the leader from any transfer.
     let leader = world.leader().filter(|_| world.setting.rest != Rest::Flapping);
     let Some((leader, _)) = leader else { return Ok(()) };
