@@ -1,7 +1,7 @@
 //! Whatever faults and requests there are, no rule is violated, and all answers can be explained. proptest
 //! shrinks a plan that fails.
 //!
-//! `PROPTEST_CASES=1000 cargo test --release -p diskeyval-sim --test simulator strategies`
+//! `PROPTEST_RNG_SEED=$RANDOM PROPTEST_CASES=1000 cargo test --release -p diskeyval-sim --test simulator strategies`
 
 use core::time::Duration;
 
@@ -54,6 +54,13 @@ proptest! {
         let setting = Setting { hostile: Duration::from_secs(4), ..Setting::plain(3) };
         is_linearizable(&Plan { setting, deeds })?;
     }
+}
+
+/// `.cargo/config.toml` sets the seed for all property tests of the workspace.
+#[test]
+fn property_tests_draw_the_same_cases_in_each_run() {
+    let draw = || any::<[u64; 4]>().new_tree(&mut TestRunner::new(config())).expect("numbers").current();
+    assert_eq!(draw(), draw(), "set PROPTEST_RNG_SEED");
 }
 
 /// Shrinking leaves only what is needed for the failure.
