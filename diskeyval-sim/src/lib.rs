@@ -48,6 +48,9 @@ pub use diskeyval_conformance::processes;
 pub use diskeyval_conformance::{api_methods, tests_of};
 #[cfg(feature = "conformance")]
 pub use diskeyval_conformance::{conformance, disk_tests, socket_tests};
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub use scenario::costs;
 #[cfg(any(feature = "testing", feature = "processes"))]
 pub use schedule::choice;
 #[cfg(feature = "timeline")]

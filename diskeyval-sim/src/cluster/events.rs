@@ -54,6 +54,8 @@ pub(super) enum Due {
 #[derive(Clone, Hash)]
 pub(super) enum Undo {
     Restart(usize),
+    /// The name lists this replica again.
+    List(usize),
     Thaw(usize),
     Unblock(Vec<(usize, usize)>),
     Rejoin(usize),

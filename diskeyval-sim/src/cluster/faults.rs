@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Request, RoleName};
+use diskeyval_core::{Engine, Request, RoleName};
 use diskeyval_host::Driven;
 use diskeyval_host::simulation::{Context, Driver};
 
@@ -61,6 +61,12 @@ impl World<'_> {
                 let candidate = places.iter().copied().find(stands);
                 candidate.or_else(|| self.leader().map(|(node, _)| node)).unwrap_or(fallback)
             }
+            Target::Follower => {
+                let Some((leader, _)) = self.leader() else { return fallback };
+                let voters = self.engine(leader).and_then(Engine::members).map(|members| members.seats);
+                let votes = |node: usize| voters.iter().flatten().any(|(id, _)| *id == self.names[node]);
+                places.iter().copied().find(|node| *node != leader && votes(*node)).unwrap_or(fallback)
+            }
         }
     }
 
@@ -87,6 +93,9 @@ impl World<'_> {
         }
         self.count_during_change(during_change(action));
         self.see_fault();
+        if self.variants.has_callers() && !matches!(action, Action::Load { .. } | Action::Restart) {
+            self.conditions.hit.insert(one);
+        }
         match action {
             Action::Crash => self.die(one, Death::Crash, lasting),
             Action::Vanish => self.die(one, Death::Vanish, lasting),
@@ -98,6 +107,7 @@ impl World<'_> {
             }
             Action::Wipe => self.wipe(one, lasting),
             Action::Stop => self.stop(one, lasting),
+            Action::Restart => self.restart(one, lasting),
             Action::Freeze => self.freeze(one, lasting),
             Action::Reschedule => self.reschedule(one, lasting),
             Action::OldProgram => self.run_old_program(one, lasting),
@@ -107,6 +117,7 @@ impl World<'_> {
                 self.block_for(|from, to| group.contains(&from) && !group.contains(&to), lasting)
             }
             Action::Mute => self.block_for(|from, _| from == one, lasting),
+            Action::Deaf => self.block_for(|_, to| to == one, lasting),
             Action::Bridge => {
                 self.block_for(|from, to| from != one && to != one && is_split(from, to), lasting)
             }
@@ -191,6 +202,7 @@ impl World<'_> {
     pub(super) fn undo(&mut self, undo: Undo) {
         match undo {
             Undo::Restart(node) => self.start(node),
+            Undo::List(replica) => self.fleet.dns.record(replica).is_listed = true,
             Undo::Thaw(node) => self.thaw(node),
             // A fault of a machine outlives the id of its node.
             Undo::Unblock(mut pairs) => {
@@ -396,6 +408,20 @@ impl World<'_> {
         self.ask_to_stop(node, Request::Stop, lasting);
     }
 
+    /// Stops a node in order, as in a rollout. It is down, and the name omits it, until `lasting` is over.
+    fn restart(&mut self, node: usize, lasting: Duration) {
+        if !self.is_up(node) || self.setting.memory && !self.can_lose_state(node) {
+            return;
+        }
+        self.nodes[node].away_until = self.now + lasting;
+        if let Some(replica) = self.nodes[node].replica {
+            self.fleet.dns.record(replica).is_listed = false;
+            self.undo_in(lasting, Undo::List(replica));
+        }
+        self.conditions.signalled.insert(Place::Node(node));
+        self.ask_to_stop(node, Request::Stop, lasting);
+    }
+
     /// Asks a node that is up to stop or to leave. The tasks of a program first get the time to release their locks.
     pub(super) fn ask_to_stop(&mut self, node: usize, request: Request, lasting: Duration) {
         let leaves = matches!(request, Request::Leave);
@@ -480,7 +506,8 @@ impl World<'_> {
         self.coverage.count("stop: graceful");
         self.see_exit(node);
         self.nodes[node].stopped = true;
-        let (life, lasting) = (self.nodes[node].life, Duration::from_millis(200));
+        let away = self.nodes[node].away_until.max(self.now).since(self.now);
+        let (life, lasting) = (self.nodes[node].life, away.max(Duration::from_millis(200)));
         self.undo_in(self.time_to_exit(node), Undo::Exit { node, life, lasting });
     }
 

@@ -55,6 +55,8 @@ pub(super) struct Node {
 
     // Its faults.
     pub(super) frozen: bool,
+    /// After an orderly stop, it stays down until then.
+    pub(super) away_until: Time,
     /// When it was last paused or resumed.
     pub(super) thawed_at: Time,
     /// The whole machine is down, not only the process: a dial times out instead of being refused.
@@ -115,6 +117,7 @@ impl Node {
             last: None,
             durable: 0,
             frozen: false,
+            away_until: Time(0),
             thawed_at: Time(0),
             silent: false,
             was_full: false,

@@ -40,6 +40,9 @@ pub(crate) fn limits(log_bytes: usize) -> Limits {
 pub(crate) fn limits_of(setting: &Setting, variants: &Variants) -> Limits {
     let mut limits = limits(setting.log_bytes);
     let usual = Limits::default();
+    if variants.has_callers() {
+        return usual;
+    }
     if variants.is_of_user() {
         // These refuse no call. A short log and a short history cause snapshots and gaps, as a long outage would.
         let Limits { log_bytes, history_bytes, max_strangers, max_per_identity, .. } = limits;

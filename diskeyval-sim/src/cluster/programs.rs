@@ -69,6 +69,7 @@ impl World<'_> {
                 Wish::Say { node, text } => self.note(What::Event { node, text }),
                 Wish::AddClient(client, access) if access.is_empty() => self.add_client(client, None),
                 Wish::AddClient(client, access) => self.add_replica_client(client, access),
+                Wish::MoveClient { client, node } => self.begin_client_at(client, node),
                 Wish::Narrate(place, what) => {
                     let now = self.now;
                     self.guests.story().into_iter().for_each(|story| story.note(now, place, &what));

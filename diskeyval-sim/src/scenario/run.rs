@@ -34,6 +34,7 @@ use crate::schedule::steps::Variants;
 use crate::trace::coverage::Coverage;
 use crate::trace::notes::{Note, What, name};
 use crate::trace::observe::{Checker, Time, Violation};
+use crate::workload::callers::Callers;
 use crate::workload::caught;
 use crate::workload::clients::Clients;
 use crate::workload::procedures::Procedures;
@@ -130,6 +131,9 @@ pub fn run_watched<'w>(plan: &Plan, checkers: Vec<&'w mut dyn Checker>, wanted: 
 }
 
 pub(crate) fn run_observed(plan: &Plan, watchers: Watchers<'_>, with_history: bool) -> Ran {
+    if Variants::of(plan).has_callers() {
+        return run_program(plan, &mut Callers::default(), watchers);
+    }
     if plan.setting.has_programs() {
         return run_program(plan, &mut Procedures::new(plan), watchers);
     }
@@ -331,6 +335,7 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             }
             ExtraSetting::Quota { .. }
             | ExtraSetting::DefaultLimits {}
+            | ExtraSetting::Callers {}
             | ExtraSetting::Patience { .. }
             | ExtraSetting::NoLease { .. }
             | ExtraSetting::Discovery { .. }

@@ -320,4 +320,6 @@ pub enum Target {
     Leader,
     /// A candidate at that time, or the leader if there is none.
     Candidate,
+    /// The first voter that does not lead at that time.
+    Follower,
 }

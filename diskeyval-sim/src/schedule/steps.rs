@@ -60,6 +60,7 @@ pub(crate) enum Action {
     },
     Wipe,
     Stop,
+    Restart,
     Freeze,
     OldProgram,
     Reschedule,
@@ -67,6 +68,7 @@ pub(crate) enum Action {
     Partition,
     OneWay,
     Mute,
+    Deaf,
     Bridge,
     Isolate,
     CutLink,
@@ -352,6 +354,8 @@ fn extra_action(fault: ExtraFault) -> Action {
         ExtraFault::TerminateClient { client } => Action::OfClients(OfClients::Terminate { client }),
         ExtraFault::DeployClients {} => Action::OfClients(OfClients::Deploy),
         ExtraFault::LateWrite { writes } => Action::OfClients(OfClients::LateWrite { writes }),
+        ExtraFault::Restart {} => Action::Restart,
+        ExtraFault::Deaf {} => Action::Deaf,
         ExtraFault::Hang {} => Action::Hang,
         ExtraFault::HangHolder { steps } => {
             Action::Aimed(Aimed::Holder { by: Holdup::Hang, steps, within: Duration::from_secs(1) })
@@ -480,7 +484,12 @@ impl Variants {
 
     /// Returns `true` in each run with the program of a user.
     pub(crate) fn is_of_user(&self) -> bool {
-        self.extras.contains(&ExtraSetting::DefaultLimits {})
+        self.extras.contains(&ExtraSetting::DefaultLimits {}) || self.has_callers()
+    }
+
+    /// Returns `true` in the runs of the table of costs. Their callers count as the program of a user.
+    pub(crate) fn has_callers(&self) -> bool {
+        self.extras.contains(&ExtraSetting::Callers {})
     }
 
     /// Returns how long a program may take after the recovery, awake and asleep.

@@ -242,6 +242,11 @@ pub(crate) enum Wish {
     },
     /// Starts a client outside the cluster. A replica has its own rules.
     AddClient(u64, Vec<diskeyval_core::ClientAccess>),
+    /// Starts a client again, with the address of one node.
+    MoveClient {
+        client: u64,
+        node: usize,
+    },
     /// The program has a second version, which may be deployed.
     HasVersions,
     /// Stops a node gracefully. A `main` that asks for this goes on afterwards.

@@ -3,6 +3,7 @@
 #[path = "../tools/common.rs"]
 #[expect(dead_code, reason = "these tests use a part")]
 mod common;
+mod costs;
 mod determinism;
 mod recordings;
 #[path = "../product/repeats.rs"]

@@ -26,6 +26,7 @@ Examples:
   sim explore                               all runs of small clusters with few faults
   sim shrink --seed 7 --out small.schedule  shrink a seed that fails
   sim replay small.schedule --trace -       replay it with a trace of all events
+  sim costs                                 what callers meet when a node crashes or a disk hangs
   sim images                                crash a node at every disk operation of a run
   sim rot                                   corrupt every byte of a node's files in turn
   sim check history.jsonl                   check a recorded history
@@ -56,6 +57,9 @@ pub(crate) enum Command {
     /// A history has one JSON object a line. The report goes to standard output.
     #[command(after_help = CHECK_HELP)]
     Check(CheckArgs),
+    /// Measure what ordinary faults cost the callers of a cluster, and print the table.
+    #[command(after_help = COSTS_HELP)]
+    Costs(CostsArgs),
     /// Crash a node at every operation of its disk, in every way, and check what it recovers.
     #[command(after_help = IMAGES_HELP)]
     Images(ImagesArgs),
@@ -75,6 +79,26 @@ Examples:
   sim run --seed 7 --plan > seven.schedule
   sim run --faults help
 The same seed and options are the same run, event by event: the digest says so.";
+
+const COSTS_HELP: &str = "\
+Examples:
+  sim costs                                 the table of the manual
+  sim costs --seeds 100..120 --only disk    some of its rows, with other seeds
+  sim costs --seeds 7..8 --only 'rolling restart' --plan
+Each cell has the worst of all seeds.";
+
+#[derive(clap::Args)]
+pub(crate) struct CostsArgs {
+    /// The seeds; those of the manual otherwise.
+    #[arg(long, value_name = "A..B", value_parser = parse_seeds)]
+    pub(crate) seeds: Option<Range<u64>>,
+    /// Run only the rows whose cluster, event and node contain this text.
+    #[arg(long, value_name = "TEXT", default_value = "")]
+    pub(crate) only: String,
+    /// Print the schedule of the first of these rows and seeds, for `sim replay`, and run nothing.
+    #[arg(long)]
+    pub(crate) plan: bool,
+}
 
 const EXPLORE_HELP: &str = "\
 Examples:

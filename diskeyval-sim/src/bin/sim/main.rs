@@ -2,6 +2,7 @@
 
 mod args;
 mod check;
+mod costs;
 mod exit;
 mod explore;
 mod hunt;
@@ -31,6 +32,7 @@ fn main() -> ExitCode {
         Command::Explore(args) => explore::explore(&args),
         Command::Shrink(args) => shrink::shrink(&args),
         Command::Check(args) => check::check(&args),
+        Command::Costs(args) => costs::costs(&args),
         Command::Images(args) => images::images(&args),
         Command::Rot(args) => rot::rot(&args),
         Command::Mutants(args) => mutants::mutants(&args),

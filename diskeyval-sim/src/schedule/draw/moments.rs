@@ -82,7 +82,7 @@ impl Script<'_> {
         // A bridge disconnects the other node from all but the first.
         let group = match if fault == Fault::Bridge { other } else { one } {
             Target::Node(node) => 1 << node,
-            Target::Leader | Target::Candidate => 0,
+            Target::Leader | Target::Candidate | Target::Follower => 0,
         };
         let nodes = Targets { one, other, group };
         self.deeds.push(Deed { at, what: What::Disturb(Disturbance { fault, nodes, lasting, strength }) });

@@ -78,6 +78,10 @@ kinds! {
         /// After `writes` writes of replicas that hold a lock, the next one stays in the network until another process has written the
         /// key. Its sender is paused for the duration longer than the lock lives.
         LateWrite = "late-write" { writes: u32 },
+        /// The target stops in order, and starts again after the duration. With discovery, the name omits it meanwhile.
+        Restart = "restart" {},
+        /// Nothing passes from the other nodes to the target.
+        Deaf = "deaf" {},
     }
 }
 
@@ -109,6 +113,8 @@ kinds! {
         Platform = "platform" { zones: u32 [0..=7], temporary: bool },
         /// Keys, values and pending requests have the default limits, as in each run with the program of a user.
         DefaultLimits = "default-limits" {},
+        /// The callers of the table of costs run in place of the standard clients, and all limits have their defaults.
+        Callers = "callers" {},
         /// In the recovery phase, the links of the leader, or else of a follower, take `delay` longer and carry `rate` bytes a second.
         /// If that node is `starved`, it runs a tenth of the time.
         SickMachine = "sick-machine" { leads: bool, delay: Duration [SHORT], rate: u32 [20_000..=u32::MAX], starved: bool },

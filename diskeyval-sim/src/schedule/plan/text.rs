@@ -157,6 +157,7 @@ impl fmt::Display for Target {
             Target::Node(node) => write!(f, "n{}", node + 1),
             Target::Leader => f.write_str("leader"),
             Target::Candidate => f.write_str("candidate"),
+            Target::Follower => f.write_str("follower"),
         }
     }
 }
@@ -322,7 +323,7 @@ impl Plan {
                     let other = if Extra::unpack(&deed.what).is_some() { nodes.one } else { nodes.other };
                     [nodes.one, other].map(|target| match target {
                         Target::Node(node) => Some(node),
-                        Target::Leader | Target::Candidate => None,
+                        Target::Leader | Target::Candidate | Target::Follower => None,
                     })
                 }
             };
@@ -438,6 +439,7 @@ pub(super) fn read_target(text: &str) -> Result<Target, String> {
     match text {
         "leader" => Ok(Target::Leader),
         "candidate" => Ok(Target::Candidate),
+        "follower" => Ok(Target::Follower),
         node => read_node(node).map(Target::Node),
     }
 }

@@ -37,6 +37,8 @@ pub(crate) struct Conditions {
     /// When a program has last ended its node although nobody had asked for that.
     pub(crate) ended_unasked: Option<Time>,
     pub(crate) sleeps: Option<Sleeps>,
+    /// The nodes that a fault has hit. Only kept for the callers of the table of costs.
+    pub(crate) hit: SmallSet<usize>,
 }
 
 /// The long sleeps of a test after the recovery. They do not count against its time.

@@ -1,0 +1,161 @@
+//! The table of costs: what callers meet during one ordinary event.
+//!
+//! The rules have bounds, so the store can get much worse below them unseen. This table is checked in, and shows such a change. Each
+//! row is a schedule, which the [callers](crate::workload::callers) live through.
+
+use core::fmt::{self, Write};
+use core::ops::Range;
+use core::time::Duration;
+
+use super::run::{invariants, run_program};
+use crate::cluster::Watchers;
+use crate::schedule::plan::Plan;
+use crate::trace::observe::Checker;
+use crate::workload::callers::{Callers, Calls, Costs};
+
+/// The seeds of the table in the manual.
+pub const SEEDS: Range<u64> = 0..3;
+
+/// Each cluster with its number of nodes and its settings.
+const CLUSTERS: [(&str, u64, &str); 2] = [
+    ("Three fixed voters", 3, ""),
+    ("Four replicas with discovery", 4, "discovery scenario steady replicas 4 haste 1 after 0\n"),
+];
+
+/// Each event with its lines. It begins at 30 s, when the callers have settled.
+const EVENTS: [(&str, &str); 10] = [
+    ("crash", "at 30s crash NODE n1 group 0 for 15s strength 0"),
+    ("orderly stop", "at 30s restart NODE for 15s"),
+    ("pause of 3 s", "at 30s freeze NODE n1 group 0 for 3s strength 0"),
+    ("one fsync of 3 s", "at 30s stalled-disk NODE n1 group 0 for 3s strength 0"),
+    ("hanging disk", "at 30s stalled-disk NODE n1 group 0 for 15s strength 0"),
+    (
+        "hanging disk, 8 MB written",
+        "at 30s stalled-disk NODE n1 group 0 for 15s strength 0\n\
+         at 32s load leader for 2500ms rate 100 size 32000 keys 1048576",
+    ),
+    // A node has two segments of 16 MiB in advance, and takes writes until half of the second is used.
+    (
+        "full disk",
+        "at 15s load leader for 4500ms rate 100 size 32000 keys 1048576\n\
+         at 30s full-disk NODE n1 group 0 for 19s strength 0\n\
+         at 30s load leader for 4200ms rate 100 size 32000 keys 1048576",
+    ),
+    ("cut", "at 30s isolate NODE n1 group 0 for 15s strength 0"),
+    ("cut, cannot send", "at 30s mute NODE n1 group 0 for 15s strength 0"),
+    ("cut, cannot receive", "at 30s deaf NODE for 15s"),
+];
+
+/// After these events, the program at the node does not run. What its last call has met depends on chance.
+const STOP_THE_PROGRAM: [&str; 4] = ["crash", "orderly stop", "pause of 3 s", "rolling restart"];
+
+/// One event in one cluster.
+pub struct Row {
+    cluster: &'static str,
+    event: &'static str,
+    /// The role of the node that the event hits.
+    node: &'static str,
+    /// The schedule, without its noise.
+    lines: String,
+}
+
+/// Returns all rows.
+pub fn rows() -> Vec<Row> {
+    let mut rows = Vec::new();
+    for (cluster, nodes, settings) in CLUSTERS {
+        let mut add = |event, node, seconds: u64, lines: String| {
+            let common = "compact-every 67108864\ncallers";
+            let lines = format!("nodes {nodes}\nhostile {seconds}s\n{common}\n{settings}{lines}\n");
+            rows.push(Row { cluster, event, node, lines });
+        };
+        for (event, lines) in EVENTS {
+            for node in ["leader", "follower"] {
+                add(event, node, 55, lines.replace("NODE", node));
+            }
+        }
+        let restarts: Vec<String> = (0..nodes).map(|nth| restart_under_load(nth, nodes)).collect();
+        add("rolling restart", "each", 30 + 24 * nodes, restarts.join("\n"));
+    }
+    rows
+}
+
+/// Returns the lines by which one node is down for 20 s, while 3 MB are written at the next one. The others have forgotten its address by then.
+fn restart_under_load(nth: u64, nodes: u64) -> String {
+    let (at, node, next) = (30 + 24 * nth, nth + 1, (nth + 1) % nodes + 1);
+    format!(
+        "at {at}s restart n{node} for 20s\nat {}s load n{next} for 1s rate 100 size 30000 keys 1048576",
+        at + 17
+    )
+}
+
+impl Row {
+    /// Returns the schedule of a seed.
+    pub fn plan(&self, seed: u64) -> Plan {
+        // The remainders of the noise by 3, 5 and 7 select variants of the nodes. These select the usual ones.
+        let noise = seed % (1 << 48) * 105 + 3;
+        Plan::parse(&format!("diskeyval schedule 1\nnoise {noise}\n{}", self.lines)).expect("a schedule")
+    }
+
+    /// Returns the worst costs of all seeds, or the first violation of a rule.
+    fn measure(&self, seeds: Range<u64>) -> Result<Costs, String> {
+        let mut worst = Costs::default();
+        for seed in seeds {
+            let (plan, mut callers) = (self.plan(seed), Callers::default());
+            let mut invariants = invariants(&plan);
+            let watchers = Watchers::new(vec![&mut invariants as &mut dyn Checker], None);
+            if let Some(violation) = run_program(&plan, &mut callers, watchers).violation {
+                return Err(format!("{self}, seed {seed}: violated: {violation}"));
+            }
+            worst = worst.max(callers.costs());
+        }
+        Ok(worst)
+    }
+}
+
+impl fmt::Display for Row {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}, {}, {}", self.cluster, self.event, self.node)
+    }
+}
+
+/// Runs the rows, and returns one table of Markdown for each cluster.
+///
+/// # Errors
+/// The row and the seed that violate a rule.
+pub fn table(rows: &[Row], seeds: Range<u64>) -> Result<String, String> {
+    let mut text = String::new();
+    for rows in rows.chunk_by(|one, next| one.cluster == next.cluster) {
+        let columns =
+            "At | Program at that node | Other programs | Remote clients | Lost locks | Gaps | Snapshots";
+        let _ = writeln!(text, "| {} | {columns} |\n|{}", rows[0].cluster, "---|".repeat(8));
+        for row in rows {
+            let Costs { calls, lost_locks, has_gap, has_snapshot } = row.measure(seeds.clone())?;
+            let [mut hit, others, clients] = calls.map(describe_calls);
+            if STOP_THE_PROGRAM.contains(&row.event) {
+                hit = "–".into();
+            }
+            let holders = ["that node", "other nodes", "clients"].into_iter().zip(lost_locks);
+            let lost: Vec<&str> = holders.filter(|(_, is_lost)| *is_lost).map(|(name, _)| name).collect();
+            let [gaps, snapshots] = [has_gap, has_snapshot].map(|has| if has { "yes" } else { "" });
+            let cells = [row.event, row.node, &hit, &others, &clients, &lost.join(", "), gaps, snapshots];
+            let _ = writeln!(text, "| {} |", cells.join(" | "));
+        }
+        text.push('\n');
+    }
+    Ok(text)
+}
+
+/// Rounds coarsely, so that a change that only shifts the course of a run leaves the table alone.
+fn describe_calls(Calls { failed, longest_pause }: Calls) -> String {
+    let is_below = |millis| longest_pause < Duration::from_millis(millis);
+    let pause = match () {
+        () if is_below(250) && failed == 0 => return String::new(),
+        () if is_below(1_500) => "≤ 1.5 s",
+        () if is_below(5_000) => "≤ 5 s",
+        () => "> 5 s",
+    };
+    match failed {
+        0 => pause.into(),
+        _ => format!("**fail**, {pause}"),
+    }
+}
