@@ -17,6 +17,8 @@
 //! leader -> n2   empty append after 6   `probe_overdue_followers`, at the next heartbeat
 //! leader <- n2   rejects it             only if it lacks entry 6; the leader then sends the entries again
 //! ```
+//!
+//! New entries keep flowing meanwhile, as far as the window allows, since the second follower serves its callers from memory.
 
 use crate::mutants::mutate;
 use crate::raft::common::Common;
@@ -45,7 +47,7 @@ impl Leader {
             let term = common.log.term(index);
             mutate!(term, RetryRepeatsEntries => None);
             if let Some(term) = term {
-                progress.await_empty_probe(index, common.now);
+                progress.on_empty_probe_sent(index, common.now);
                 common.metrics.append_entries_sent += 1;
                 let append = append_header(common).after(EntryId { index, term });
                 common.send_leader_message(peer, LeaderMessage::Append(append));

@@ -2,7 +2,7 @@
 
 use alloc::collections::VecDeque;
 
-use crate::mutants::mutate;
+use crate::mutants::{Mutant, is, mutate};
 use crate::raft::lag::Lag;
 use crate::types::{EntryId, Incarnation, Index, Instant};
 
@@ -205,10 +205,26 @@ impl Progress {
         }
     }
 
-    /// Records that an empty append after `prev` is sent. No entries follow until the follower acknowledges `prev`, or rejects it.
-    pub(super) fn await_empty_probe(&mut self, prev: Index, now: Instant) {
-        let asked = InFlight { sent: self.sent(now), last: prev, bytes: 0 };
-        self.replication = Replication::Probe { next: prev.next(), asked: Some(asked) };
+    /// Records that an empty append after `prev` is sent. A stream goes on: a follower that waits for its disk needs further
+    /// entries only in memory, to answer its callers.
+    pub(super) fn on_empty_probe_sent(&mut self, prev: Index, now: Instant) {
+        let probe = InFlight { sent: self.sent(now), last: prev, bytes: 0 };
+        let next = prev.next();
+        match &mut self.replication {
+            _ if is(Mutant::SlowDiskEndsStream) => {
+                self.replication = Replication::Probe { next, asked: Some(probe) }
+            }
+            Replication::Stream { in_flight, .. } => {
+                in_flight.front_mut().into_iter().for_each(|oldest| oldest.sent = probe.sent);
+            }
+            // The follower has not rejected an empty probe, so the logs match, and only its disk holds back the answer.
+            Replication::Probe { asked: Some(asked), .. } if asked.bytes == 0 => {
+                self.replication = Replication::Stream { next, in_flight: VecDeque::from([probe]), bytes: 0 };
+            }
+            // The follower may have dropped the entries for lack of room. It would then reject a whole window.
+            Replication::Probe { .. } => self.replication = Replication::Probe { next, asked: Some(probe) },
+            Replication::Snapshot { .. } => {}
+        }
         debug_assert!(self.is_next_after_matched(), "no probe goes below the match index");
     }
 
@@ -268,14 +284,14 @@ mod tests {
     #[test]
     fn after_a_partly_stored_probe_the_follower_is_probed_again() {
         let mut progress = probing(8);
-        let asked = InFlight { last: Index(20), ..ASKED };
+        let asked = InFlight { last: Index(20), bytes: 100, ..ASKED };
         progress.replication = Replication::Probe { next: Index(8), asked: Some(asked) };
         progress.on_appended(Index(9), Index(0), Instant::ZERO);
         assert!(matches!(progress.replication, Replication::Probe { next: Index(10), asked: Some(_) }));
         assert_eq!(progress.last_sent_if_overdue(Instant::ZERO), None, "it may be on its way");
         progress.confirmed_round = 2;
         assert_eq!(progress.last_sent_if_overdue(Instant::ZERO), Some(Index(20)));
-        progress.await_empty_probe(Index(20), Instant::ZERO);
+        progress.on_empty_probe_sent(Index(20), Instant::ZERO);
         assert!(progress.on_conflict(Index(20), Index(9)));
         assert!(matches!(progress.replication, Replication::Probe { next: Index(10), asked: None }));
         progress.replication = Replication::Probe { next: Index(10), asked: Some(asked) };
