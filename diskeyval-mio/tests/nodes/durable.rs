@@ -1,6 +1,6 @@
 //! What nodes have promised, they keep: real processes and real files, killed, torn and filled up.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::BufReader;
 use std::os::unix::fs::FileExt;
@@ -614,4 +614,39 @@ fn a_full_disk_refuses_writes_and_nothing_else_until_there_is_room() {
         assert_eq!(value(node, "after"), "value 2");
     }
     drop(nodes);
+}
+
+// ---- Removed files ------------------------------------------------------------------------------------
+
+/// The scrub of a small store rests for a minute after its first pass, and the node has to notice a removal meanwhile.
+#[test]
+fn files_that_are_removed_under_an_idle_node_come_back() {
+    let dir = Scratch::new();
+    let data = dir.file("data");
+    let start = || Node::of(diskeyval().args(["node", "--alone", "--data", &data]));
+    let mut node = start();
+    node.is_seated();
+    node.set("before", "1");
+    let files = || {
+        let names =
+            fs::read_dir(&data).expect("a directory").map(|entry| entry.expect("an entry").file_name());
+        names
+            .filter(|name| name == "superblock" || name.as_encoded_bytes().starts_with(b"wal-"))
+            .collect::<BTreeSet<_>>()
+    };
+    // Each removal is noticed at another read, and a pass has two. So the later ones fall into the rest.
+    for round in 0..4 {
+        let before = files();
+        if round % 2 == 0 {
+            before.iter().for_each(|name| fs::remove_file(Path::new(&data).join(name)).expect("it is there"));
+        } else {
+            fs::remove_dir_all(&data).and_then(|()| fs::create_dir(&data)).expect("a new directory");
+        }
+        until("the files are back", || files().is_superset(&before));
+    }
+    node.set("after", "2");
+    node.signal(Signal::KILL);
+    drop(node);
+    let mut node = start();
+    assert_eq!([value(&mut node, "before"), value(&mut node, "after")], ["value 1", "value 2"]);
 }

@@ -34,7 +34,7 @@ const MIN_OPEN: usize = 8;
 /// How much of a new file is filled at a time, and the largest size of combined writes.
 const CHUNK: usize = 1 << 20;
 
-/// The least time between two measurements of the volume. An idle node reads its files once a second.
+/// The least time between two checks of the directory. The engine asks for a read in every second, so that no check is later.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(500);
 
 const QUOTA_ADVICE: &str = "a disk quota is exceeded, and a node cannot see a quota in advance: raise the quota to five times the \
@@ -71,7 +71,7 @@ impl DiskBackend for Files {
     fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
         let description = describe_disk_op(&what);
         if matches!(what, DiskOp::Create { .. } | DiskOp::Read { .. }) {
-            self.measure_volume();
+            self.check_directory();
         }
         let done = match what {
             DiskOp::List => self.list().map(DiskDone::Listed),
@@ -127,12 +127,16 @@ impl Files {
         self.open.len()
     }
 
-    fn measure_volume(&mut self) {
+    /// Writes back removed files, and measures the volume.
+    fn check_directory(&mut self) {
         let now = self.clock.now();
+        if now < self.measure_at {
+            return;
+        }
+        self.restore_removed();
         // A removed file that is still open is neither listed nor free.
-        if now >= self.measure_at && self.removed.is_idle() {
+        if self.removed.is_idle() {
             self.measure_at = now + MEASURE_INTERVAL;
-            self.restore_removed();
             let copies = self.directory.deleted().prune(u64::MAX);
             if let (Some(free), Ok(files)) = (self.directory.files().free_bytes(), self.list()) {
                 self.directory

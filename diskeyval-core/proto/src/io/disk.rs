@@ -42,7 +42,8 @@ pub enum DiskOp {
         /// The file.
         file: FileName,
     },
-    /// Reads `len` bytes, or fewer if the file ends before.
+    /// Reads `len` bytes, or fewer if the file ends before. A running node asks for a read in every second, if need be of no bytes.
+    /// That is the time to check that no other process has removed its files.
     Read {
         /// The file.
         file: FileName,

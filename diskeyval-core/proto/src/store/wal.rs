@@ -173,6 +173,8 @@ enum Purpose {
     Removal,
     TakenAway,
     Scrub,
+    /// An empty read, at which the host checks its directory.
+    DirectoryCheck,
 }
 
 /// A named segment.

@@ -222,6 +222,7 @@ fn a_corrupted_snapshot_is_written_again_once_there_is_room() {
     }
     node.advance(Duration::from_secs(20));
     assert!(node.events.iter().any(|event| matches!(event, Event::Rotten(_))));
+    node.ops.retain(|op| !matches!(op, DiskOp::Read { len: 0, .. }));
     assert!(node.ops.len() < 100, "a disk that is full is left alone for a while");
     node.refuses = nothing;
     node.advance(Duration::from_secs(20));
@@ -503,7 +504,7 @@ fn the_scrub_begins_a_pass_once_a_minute_and_never_rests_within_one() {
         node.ops.clear();
         node.advance(Duration::from_secs(180));
         let reads = node.ops.iter().filter_map(|op| match op {
-            DiskOp::Read { file, .. } => Some(*file),
+            DiskOp::Read { file, len: 1.., .. } => Some(*file),
             _ => None,
         });
         (reads.clone().filter(|file| *file == FileName::Superblock).count(), reads.count())
@@ -511,4 +512,47 @@ fn the_scrub_begins_a_pass_once_a_minute_and_never_rests_within_one() {
     let (small, large) = (reads(1), reads(40));
     assert_eq!((small.0, large.0), (3, 3));
     assert!(small.1 <= 9 && large.1 > small.1, "{small:?} {large:?}");
+}
+
+/// Returns in how many of the next seconds the node asks for a read, and in how many it reads bytes.
+fn seconds_with_reads(node: &mut Node, seconds: usize) -> (usize, usize) {
+    let mut counts = (0, 0);
+    for _ in 0..seconds {
+        node.ops.clear();
+        node.advance(Duration::from_secs(1));
+        let longest = node
+            .ops
+            .iter()
+            .filter_map(|op| if let DiskOp::Read { len, .. } = op { Some(*len) } else { None })
+            .max();
+        counts.0 += usize::from(longest.is_some());
+        counts.1 += usize::from(longest.is_some_and(|len| len > 0));
+    }
+    counts
+}
+
+/// The host notices removed files at a read.
+#[test]
+fn a_node_asks_for_a_read_in_every_second_while_its_scrub_rests() {
+    let mut node = start(Folder::default(), 1);
+    node.set("a", 10).expect("a write");
+    // Each pass reads the superblock and one segment.
+    assert_eq!(seconds_with_reads(&mut node, 180), (180, 6));
+}
+
+#[test]
+fn a_node_asks_for_a_read_in_every_second_during_a_repair() {
+    let mut node = start(Folder::default(), 1);
+    node.set("a", 10).expect("a write");
+    node.ask(Request::Snapshot);
+    let snapshot = node.folder.files.iter_mut().find(|(file, _)| matches!(file, FileName::Snapshot(_)));
+    snapshot.expect("a snapshot").1[30] ^= 4;
+    node.refuses = |op| matches!(op, DiskOp::Create { .. }).then_some(DiskError::Full);
+    node.advance(Duration::from_secs(10));
+    assert!(node.engine.raft.store().is_repairing());
+    assert_eq!(seconds_with_reads(&mut node, 180), (180, 0));
+
+    node.refuses = nothing;
+    node.advance(Duration::from_secs(70));
+    assert_eq!((node.engine.raft.store().is_repairing(), node.folder.aside.len()), (false, 1));
 }

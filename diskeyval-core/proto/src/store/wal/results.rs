@@ -42,7 +42,7 @@ impl Wal {
         let writing = self.snapshot.writing.as_ref().map(|writing| writing.writer.number);
         let is_cancelled = of_snapshot.is_some() && of_snapshot != writing;
         // The scrub may read a file that a snapshot has just removed. It counts real corruption itself.
-        if result.is_err() && !is_cancelled && !matches!(purpose, Purpose::Scrub) {
+        if result.is_err() && !is_cancelled && !matches!(purpose, Purpose::Scrub | Purpose::DirectoryCheck) {
             self.metrics.persistence_save_failures += 1;
         }
         if self.fault.is_some() {
@@ -58,6 +58,8 @@ impl Wal {
             return;
         }
         match (result, &purpose) {
+            // If the superblock is missing or unreadable, the next pass repairs it.
+            (_, Purpose::DirectoryCheck) => self.look_later(),
             (Ok(done), Purpose::Scrub) => self.look_at(done),
             // The file cannot be opened now, since there are too many open files. That says nothing about its
             // content.
@@ -104,7 +106,7 @@ impl Wal {
             Purpose::LastSlot => self.named(),
             Purpose::SnapshotEnd(ended) => self.snapshot_is_durable(ended),
             Purpose::TakenAway => self.removal.is_taking_away = false,
-            Purpose::SnapshotPiece(_) | Purpose::Removal | Purpose::Scrub => {}
+            Purpose::SnapshotPiece(_) | Purpose::Removal | Purpose::Scrub | Purpose::DirectoryCheck => {}
         }
     }
 
@@ -177,6 +179,6 @@ fn describe(purpose: &Purpose) -> &'static str {
         Purpose::Slot | Purpose::FirstSlot | Purpose::LastSlot => "a write to the superblock",
         Purpose::SnapshotPiece(_) | Purpose::SnapshotEnd(_) => "a write to a snapshot",
         Purpose::Removal | Purpose::TakenAway => "the removal of a file",
-        Purpose::Scrub => "the reading of a file",
+        Purpose::Scrub | Purpose::DirectoryCheck => "the reading of a file",
     }
 }

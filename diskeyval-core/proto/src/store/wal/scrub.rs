@@ -3,6 +3,9 @@
 //! Whatever is corrupted, the node still has the state, and the entries that it has not applied, in memory. So it
 //! writes a new snapshot, and a new segment with all entries after that. The superblock then no longer names
 //! the former files, and the corrupted one is quarantined. The superblock itself is repaired in place.
+//!
+//! These reads have a second job: at each one, the host checks its directory, and writes back the files that were removed. So there is
+//! a read in every second. While the scrub rests or waits for a repair, that read is empty, and does not reach the device.
 
 use alloc::string::String;
 use core::time::Duration;
@@ -35,8 +38,8 @@ const WINDOW: u64 = 256 << 10;
 pub(super) struct Scrub {
     place: Place,
     next_at: Instant,
-    /// When the present pass has read its first piece.
-    pass_began_at: Instant,
+    /// When the next pass may begin.
+    next_pass_at: Instant,
     asked: bool,
     /// The corruption of a segment or snapshot that is not repaired yet. The scrub pauses meanwhile.
     rot: Option<Damage>,
@@ -62,7 +65,7 @@ impl Scrub {
         Scrub {
             place: Place::Superblock,
             next_at: now + PAUSE,
-            pass_began_at: now,
+            next_pass_at: now,
             asked: false,
             rot: None,
             unreported: None,
@@ -74,8 +77,7 @@ impl Scrub {
 impl Wal {
     /// Returns when to read the next piece.
     pub(super) fn scrub_deadline(&self) -> Option<Instant> {
-        (!self.scrub.asked && self.scrub.rot.is_none() && self.queue.durable > 0)
-            .then_some(self.scrub.next_at)
+        (!self.scrub.asked && self.queue.durable > 0).then_some(self.scrub.next_at)
     }
 
     /// Reads the next piece, if it is time.
@@ -84,6 +86,12 @@ impl Wal {
             return;
         }
         if is(Mutant::NeverScrubs) {
+            return;
+        }
+        let is_resting = matches!(self.scrub.place, Place::Superblock) && self.now < self.scrub.next_pass_at;
+        if is_resting || self.scrub.rot.is_some() {
+            self.scrub.asked = true;
+            self.ops.ask(DiskOp::Read { file: FileName::Superblock, at: 0, len: 0 }, Purpose::DirectoryCheck);
             return;
         }
         let (file, at, len) = match &self.scrub.place {
@@ -112,19 +120,18 @@ impl Wal {
         let place = core::mem::replace(&mut self.scrub.place, Place::Superblock);
         let next = match place {
             Place::Superblock => {
-                self.scrub.pass_began_at = self.now;
+                self.scrub.next_pass_at = self.now + PASS_INTERVAL;
                 Ok(self.look_at_slots(&bytes))
             }
             Place::Segment { number, at, len } => self.look_at_segment(number, at, len, &bytes),
             Place::Snapshot(number, reader) => self.look_at_snapshot(number, reader, bytes),
         };
         match next {
-            Ok(Place::Superblock) => {
-                self.scrub.next_at = self.scrub.next_at.max(self.scrub.pass_began_at + PASS_INTERVAL);
-            }
             Ok(place) => self.scrub.place = place,
             Err(damage) => {
                 self.scrub.rot = Some(damage.clone());
+                // This pass has not seen all files, so the next one begins right after the repair.
+                self.scrub.next_pass_at = self.now;
                 self.report_corruption(damage);
             }
         }
