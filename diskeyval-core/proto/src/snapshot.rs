@@ -142,8 +142,8 @@ impl Snapshots {
     }
 
     /// Lets the node release the entries up to `up_to` from memory, since every member holds them.
-    pub(crate) fn shorten_log(&mut self, up_to: Index) {
-        self.compaction.shorten(up_to);
+    pub(crate) fn shorten_log(&mut self, up_to: Index, raft: &Raft) {
+        self.compaction.shorten(up_to, raft);
     }
 
     /// Refuses all open requests for snapshots.

@@ -312,13 +312,17 @@ impl Log {
         if self.bytes as u64 <= keep {
             return self.base.index;
         }
-        let Some(position) = self.position(last) else { return self.base.index };
-        let mut kept = 0;
-        let held = (0..=position).rev().take_while(|at| {
-            kept += self.entries.get(*at).map_or(0, Stored::size) as u64;
-            kept <= keep
+        if self.position(last).is_none() {
+            return self.base.index;
+        }
+        // Counting from the start takes time only for the entries that are released, however long the tail is.
+        let mut kept = self.bytes - self.bytes_after(last);
+        let released = self.entries.from(0).take_while(|entry| {
+            let is_too_long = kept as u64 > keep;
+            kept = kept.saturating_sub(entry.size());
+            is_too_long
         });
-        Index(last.0 - held.count() as u64)
+        Index(self.base.index.0 + released.count() as u64)
     }
 
     /// Returns the size of all entries in memory, with overhead.

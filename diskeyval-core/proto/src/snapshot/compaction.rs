@@ -5,7 +5,7 @@
 //! of the state is written in parts, at most one per turn, so that commits continue.
 //!
 //! Entries that all members hold leave the memory early. A memory-only node takes a snapshot for that, which is free. A node with a
-//! disk needs none, since its files keep the entries. But it repairs corrupted files from memory, so a repair stops the early release,
+//! disk needs none, since its files keep the entries. It keeps a tail of them in memory. It also repairs corrupted files from memory, so a repair stops the early release,
 //! and begins with a snapshot.
 
 use alloc::vec::Vec;
@@ -41,7 +41,7 @@ pub(super) struct Compaction {
     compact_every: u64,
     /// The limit of the log.
     max_log_bytes: usize,
-    /// The part of the log that stays after a snapshot, so that slightly lagging followers need none.
+    /// The part of the log that stays in memory, so that followers that lag slightly, or were briefly away, need no snapshot.
     tail_bytes: u64,
     /// A longer log makes a snapshot necessary, however large the state is. Otherwise the log would become full.
     long_log_bytes: usize,
@@ -64,7 +64,7 @@ pub(super) struct Compaction {
     durable: EntryId,
     /// The log can be compacted up to this index.
     release_to: Index,
-    /// Every member holds the log up to this index. The next snapshot clears it.
+    /// The log up to this index can leave the memory, since every member holds it. The next snapshot clears it.
     replicated: Option<Index>,
     /// The next turn continues to compact.
     is_releasing: bool,
@@ -166,8 +166,14 @@ impl Compaction {
     }
 
     /// Records that every member holds the log up to `up_to`.
-    pub(super) fn shorten(&mut self, up_to: Index) {
-        self.replicated = Some(up_to);
+    ///
+    /// A node with a disk keeps the tail before that entry: a replica that a rollout has removed returns with its directory, and a
+    /// snapshot would erase its history. No node can know whether such a replica is away.
+    pub(super) fn shorten(&mut self, up_to: Index, raft: &Raft) {
+        self.replicated = Some(match raft.storage() {
+            StorageKind::Memory => up_to,
+            StorageKind::Disk => raft.log().tail_of(up_to.min(raft.log().last().index), self.tail_bytes),
+        });
     }
 
     /// Removes and returns all open requests.

@@ -13,6 +13,8 @@ use crate::store::folder::Folder;
 use crate::types::{Command, Config, Error, FileName, Refusal};
 
 const MIB: usize = 1 << 20;
+/// A quarter of `compactEvery`.
+const TAIL: usize = 16 * MIB;
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 
 /// Returns three durable nodes with the default `compactEvery`, of which n2 leads.
@@ -45,38 +47,57 @@ fn engine<'w>(world: &'w World, node: &str) -> &'w Engine {
 #[test]
 fn only_the_memory_of_the_log_shrinks() {
     let mut world = cluster();
-    write(&mut world, "n2", 7);
+    write(&mut world, "n2", 21);
     for node in NODES {
         let (engine, status) = (engine(&world, node), engine(&world, node).status());
-        assert!(engine.raft.log().bytes() < 3 * MIB, "{node}");
-        assert!(status.log_bytes > 7 * MIB, "{node}");
-        assert_eq!(
-            (status.released_index.0, status.history_after, engine.metrics().snapshots_taken),
-            (0, 0, 0)
-        );
+        assert!((TAIL - MIB..TAIL + 3 * MIB).contains(&engine.raft.log().bytes()), "{node}");
+        assert!(status.log_bytes > 21 * MIB, "{node}");
+        assert_eq!((status.released_index.0, engine.metrics().snapshots_taken), (0, 0));
     }
+    let history_after = engine(&world, "n1").status().history_after;
     run(&mut world, &["crash", "restart", "advance 3s"]);
     for node in NODES {
         let status = engine(&world, node).status();
-        assert_eq!((status.keys, status.history_after), (1, 0), "{node} has its whole history again");
+        assert_eq!(
+            (status.keys, status.history_after),
+            (1, history_after),
+            "{node} has its whole history again"
+        );
     }
+}
+
+/// Returns how many snapshots n3 is sent, if it was no member while so many MiB were written.
+fn snapshots_after_a_removal(mebibytes: usize) -> u64 {
+    let mut world = cluster();
+    write(&mut world, "n2", 1);
+    run(&mut world, &["crash n3", "change n2 remove n3", "advance 500ms"]);
+    write(&mut world, "n2", mebibytes);
+    run(&mut world, &["change n2 add n3", "advance 500ms", "restart n3", "advance 5s"]);
+    let returned = engine(&world, "n3");
+    assert_eq!(returned.status().last_applied, engine(&world, "n2").status().last_applied);
+    returned.metrics().snapshots_installed
+}
+
+#[test]
+fn a_removed_member_that_returns_gets_the_log_as_far_as_the_tail_reaches() {
+    assert_eq!([15, 19].map(snapshots_after_a_removal), [0, 1]);
 }
 
 #[test]
 fn a_member_that_was_away_gets_the_log_also_from_another_leader() {
     let mut world = cluster();
-    write(&mut world, "n2", 3);
+    write(&mut world, "n2", 1);
     run(&mut world, &["crash n3"]);
-    write(&mut world, "n2", 3);
+    write(&mut world, "n2", 10);
     run(&mut world, &["transfer n2 n1", "advance 500ms"]);
-    write(&mut world, "n1", 3);
-    assert!(engine(&world, "n1").raft.log().bytes() > 6 * MIB);
+    write(&mut world, "n1", 9);
+    assert!(engine(&world, "n1").raft.log().bytes() > 19 * MIB);
     run(&mut world, &["restart n3", "advance 5s"]);
     let returned = engine(&world, "n3");
     assert_eq!(returned.status().last_applied, engine(&world, "n1").status().last_applied);
     assert_eq!(returned.metrics().snapshots_installed, 0);
     write(&mut world, "n1", 3);
-    assert!(NODES.iter().all(|node| engine(&world, node).raft.log().bytes() < 3 * MIB));
+    assert!(NODES.iter().all(|node| engine(&world, node).raft.log().bytes() < TAIL + 3 * MIB));
 }
 
 #[test]
@@ -106,10 +127,10 @@ fn no_room_for_snapshots(op: &DiskOp) -> Option<DiskError> {
     matches!(op, DiskOp::Create { file: FileName::Snapshot(_), .. }).then_some(DiskError::Full)
 }
 
-/// Returns a node with 30 keys, some of which only its corrupted log has.
+/// Returns a node with 40 keys, some of which only its corrupted log has.
 fn corrupted_after_a_release() -> Node {
     let mut node = start(Folder::default(), 1);
-    for key in 0..30 {
+    for key in 0..40 {
         node.set(&key.to_string(), 1000).expect("a write");
     }
     assert!(!node.engine.raft.can_rewrite_log());
@@ -129,7 +150,7 @@ fn a_corrupted_log_is_repaired_whole_after_a_release() {
     assert!(has_found_corruption(&node) && node.folder.aside.len() == 1);
     let mut node = node.restart();
     node.advance(Duration::from_secs(1));
-    assert_eq!((node.is_damaged(), node.keys()), (false, 30));
+    assert_eq!((node.is_damaged(), node.keys()), (false, 40));
 }
 
 #[test]
@@ -138,7 +159,7 @@ fn a_repair_waits_for_its_snapshot_and_releases_nothing_meanwhile() {
     node.refuses = no_room_for_snapshots;
     node.advance(Duration::from_secs(70));
     let base = node.engine.raft.log().base();
-    for key in 30..60 {
+    for key in 40..70 {
         node.set(&key.to_string(), 1000).expect("a write");
     }
     assert!(has_found_corruption(&node) && node.folder.aside.is_empty());
@@ -146,13 +167,13 @@ fn a_repair_waits_for_its_snapshot_and_releases_nothing_meanwhile() {
 
     node.refuses = nothing;
     node.advance(Duration::from_secs(70));
-    for key in 60..90 {
+    for key in 70..110 {
         node.set(&key.to_string(), 1000).expect("a write");
     }
     assert!(!node.engine.raft.can_rewrite_log(), "the node releases entries again");
     let mut node = node.restart();
     node.advance(Duration::from_secs(1));
-    assert_eq!((node.is_damaged(), node.keys()), (false, 90));
+    assert_eq!((node.is_damaged(), node.keys()), (false, 110));
 }
 
 /// A restart loads them.

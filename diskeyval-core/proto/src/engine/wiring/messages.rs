@@ -493,7 +493,7 @@ impl Engine {
             .discovery()
             .is_some_and(|replicas| replicas.targets.len() > replicas.member_addresses().count());
         if !may_have_observers && !self.may_observer_return() {
-            self.snapshots.shorten_log(up_to);
+            self.snapshots.shorten_log(up_to, &self.raft);
         }
     }
 
