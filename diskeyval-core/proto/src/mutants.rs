@@ -443,6 +443,8 @@ mutants! {
     LastVotersAreOverdue, "last-voters-are-overdue", "A5", "The last temporary voters are overdue before their deadline, so one successor replaces all.";
     RetryRepeatsEntries, "retry-repeats-entries", "V22", "A follower with a slow disk is sent the same entries in each election timeout.";
     SlowDiskEndsStream, "slow-disk-ends-stream", "C7", "A follower with a slow disk gets no new entries until it has stored the old ones.";
+    UnstoredTermKeepsClients, "unstored-term-keeps-clients", "C7", "A former leader whose disk hangs keeps its clients, since it hears its successor.";
+    StarvedFollowerKeepsClients, "starved-follower-keeps-clients", "C7", "A follower that gets no more entries keeps its clients, since it hears the leader.";
     SilentVoterIsNoSuccessor, "silent-voter-is-no-successor", "A6", "The last temporary voters give up on a successor that was promoted just before it paused.";
     SilentSuccessorHoldsTheMajority, "silent-successor-holds-the-majority", "A6", "Temporary voters that a majority needs wait for a silent successor, although the grace may be cut short.";
     FirstSuccessorIsTheRest, "first-successor-is-the-rest", "A5", "The last temporary voters give up on paused successors once the first has a vote.";

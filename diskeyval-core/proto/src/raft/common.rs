@@ -105,6 +105,8 @@ pub(super) struct ElectionState {
     leader_incarnation: Option<Incarnation>,
     /// The last contact with a leader. A restart counts as one; see [`Raft::begin`].
     pub(super) leader_contact: Option<Instant>,
+    /// Since when the log has ended at this index, although the leader has committed more (`contact.rs`).
+    pub(super) starved: Option<(Instant, Index)>,
     /// Whether this node may replace a crashed leader before the timer is due.
     pub(super) failover: Failover,
     /// The time at which an election starts.
@@ -193,6 +195,7 @@ impl Common {
             election: ElectionState {
                 leader_incarnation: None,
                 leader_contact: None,
+                starved: None,
                 failover: Failover::default(),
                 election_at: Instant::ZERO,
                 steps_aside: false,

@@ -93,7 +93,10 @@ pub(super) fn receive_leader_message(
     common.record_leader_contact(from);
     common.reset_election_timer();
     match message {
-        LeaderMessage::Append(append) => append_entries(common, from, &append, entries),
+        LeaderMessage::Append(append) => {
+            append_entries(common, from, &append, entries);
+            common.note_leader_commit(append.commit);
+        }
         LeaderMessage::Commit { commit, .. } => common.raise_commit(commit),
         LeaderMessage::Heartbeat(heartbeat) => confirm_heartbeat(common, from, &heartbeat),
         LeaderMessage::TimeoutNow { .. } => return Some(Transition::Campaign(true)),
