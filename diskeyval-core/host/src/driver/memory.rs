@@ -56,7 +56,7 @@ fn cgroup_limit(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
 ///
 /// A container may see the path of its group on the host, but has that group mounted as the root.
 fn tightest_cgroup(read: impl Fn(&Path) -> Option<String>) -> Option<(u64, PathBuf)> {
-    let mut files: Vec<PathBuf> = Vec::new();
+    let mut limits: Vec<(u64, PathBuf)> = Vec::new();
     for line in read(Path::new("/proc/self/cgroup"))?.lines() {
         let Some((controllers, group)) = line.split_once(':').and_then(|(_, rest)| rest.split_once(':'))
         else {
@@ -69,19 +69,29 @@ fn tightest_cgroup(read: impl Fn(&Path) -> Option<String>) -> Option<(u64, PathB
             }
             _ => continue,
         };
-        for group in Path::new(group.trim_start_matches('/')).ancestors() {
-            files.extend(names.iter().map(|name| Path::new(root).join(group).join(name)));
+        let groups = Path::new(group.trim_start_matches('/')).ancestors();
+        let files =
+            groups.flat_map(|group| names.iter().map(move |name| Path::new(root).join(group).join(name)));
+        // The innermost group shows the limits of all above it. For each `memory.stat`, old kernels walk all groups below.
+        let mut is_innermost = true;
+        for file in files {
+            let limit = if is_innermost { limit_in(&file, &read) } else { own_limit_in(&file, &read) };
+            is_innermost &= limit.is_none();
+            limits.extend(limit.map(|limit| (limit, file)));
         }
     }
     // Of groups with the same limit, the outer one counts the most usage.
-    let limits = files.into_iter().filter_map(|file| Some((limit_in(&file, &read)?, file)));
-    limits.min_by_key(|(limit, file)| (*limit, file.components().count()))
+    limits.into_iter().min_by_key(|(limit, file)| (*limit, file.components().count()))
+}
+
+/// Returns the number in a file of a cgroup. Without a limit, the file has `max`, or a huge number.
+fn own_limit_in(file: &Path, read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
+    read(file)?.trim().parse().ok()
 }
 
 /// Returns the limit in a file of a cgroup. Version 1 also shows the limit of the groups above, which a container cannot see.
 fn limit_in(file: &Path, read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
-    // Without a limit, a file has `max`, or a huge number.
-    let own: u64 = read(file)?.trim().parse().ok()?;
+    let own = own_limit_in(file, &read)?;
     let stat =
         file.ends_with("memory.limit_in_bytes").then(|| read(&file.with_file_name("memory.stat"))).flatten();
     Some(stat.and_then(|stat| field(&stat, "hierarchical_memory_limit ")).map_or(own, |above| own.min(above)))
@@ -119,6 +129,25 @@ mod tests {
         assert_eq!(cgroup_limit(files(&first)), Some(512 << 20));
         let task = ("/sys/fs/cgroup/memory/memory.stat", "rss 5\nhierarchical_memory_limit 4096\n");
         assert_eq!(cgroup_limit(files(&[first[0], first[1], task])), Some(4096));
+    }
+
+    #[test]
+    fn only_the_statistics_of_the_innermost_cgroup_are_read() {
+        let nested = files(&[
+            ("/proc/self/cgroup", "4:memory:/pods/app\n"),
+            ("/sys/fs/cgroup/memory/pods/app/memory.limit_in_bytes", "9000\n"),
+            ("/sys/fs/cgroup/memory/pods/app/memory.stat", "hierarchical_memory_limit 4096\n"),
+            ("/sys/fs/cgroup/memory/pods/memory.limit_in_bytes", "4096\n"),
+            ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n"),
+        ]);
+        let read = |path: &Path| {
+            assert!(!path.ends_with("memory.stat") || path.ends_with("app/memory.stat"), "{path:?}");
+            nested(path)
+        };
+        assert_eq!(
+            tightest_cgroup(read),
+            Some((4096, "/sys/fs/cgroup/memory/pods/memory.limit_in_bytes".into()))
+        );
     }
 
     #[test]
