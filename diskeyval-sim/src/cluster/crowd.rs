@@ -83,10 +83,7 @@ impl World<'_> {
             if let Some(call) = &mut self.fleet.crowd.calls[place] {
                 let has_slow_link =
                     |node| leader.is_some_and(|(leader, _)| self.network.is_slowed(node, leader));
-                let hangs = |node: usize| {
-                    self.nodes[node].is_mute() || self.nodes[node].disk.stalled_until() > self.now
-                };
-                call.node = call.node.filter(|node| !hangs(*node) && !has_slow_link(*node));
+                call.node = call.node.filter(|node| !self.nodes[*node].is_mute() && !has_slow_link(*node));
             }
             let last = self.fleet.crowd.calls[place];
             if let Some(call @ Call { ticket: Some(ticket), .. }) = last {

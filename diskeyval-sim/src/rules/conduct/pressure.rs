@@ -24,8 +24,8 @@ pub(crate) struct Pressure {
     written: usize,
     /// The terms in which a node has led.
     led_terms: BTreeSet<Term>,
-    /// The first and the last time at which a call has timed out, or was refused as overloaded.
-    failures: Option<(Time, Time)>,
+    /// The times at which calls have timed out, or were refused as overloaded.
+    failures: Vec<Time>,
 }
 
 #[derive(Clone, Default)]
@@ -77,12 +77,13 @@ impl Pressure {
     }
 
     pub(crate) fn call_failed(&mut self, at: Time) {
-        self.failures = Some((self.failures.map_or(at, |(first, _)| first), at));
+        self.failures.push(at);
     }
 
-    /// Returns for how long calls have kept failing.
-    pub(crate) fn time_of_failures(&self) -> Duration {
-        self.failures.map_or(Duration::ZERO, |(first, last)| last.since(first))
+    /// Returns for how long calls have kept failing: the longest streak of failures that are at most `gap` apart.
+    pub(crate) fn time_of_failures(&self, gap: Duration) -> Duration {
+        let streaks = self.failures.chunk_by(|one, next| next.since(*one) <= gap);
+        streaks.map(|streak| streak[streak.len() - 1].since(streak[0])).max().unwrap_or_default()
     }
 
     pub(super) fn turn(&mut self, turn: &Turn<'_>) {
@@ -148,4 +149,19 @@ pub(crate) fn check_copied(node: usize, bytes: usize, limits: &Limits) -> Checke
         "V19",
         format!("one turn of {} sends {bytes} bytes of states, but the limit is {most}", name(node)),
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unbroken_streak_counts_as_calls_that_keep_failing() {
+        let streak = |seconds: &[u64]| {
+            let mut pressure = Pressure::default();
+            seconds.iter().for_each(|at| pressure.call_failed(Time(0) + Duration::from_secs(*at)));
+            pressure.time_of_failures(Duration::from_secs(3)).as_secs()
+        };
+        assert_eq!([streak(&[]), streak(&[1, 20]), streak(&[1, 4, 7, 20, 21])], [0, 0, 6]);
+    }
 }

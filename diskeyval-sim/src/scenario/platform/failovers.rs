@@ -18,6 +18,9 @@ const AWAY: Duration = Duration::from_secs(7);
 /// A busy program lets its node run for so long at a time.
 const SLICE: Duration = Duration::from_millis(100);
 
+/// The writes of a second, their size and their keys. They exceed the window of a simulated node.
+const BUSY: (u32, u32, u32) = (20, 8 << 10, 4);
+
 /// The key that expires while nodes stand still, and its time to live.
 const KEY: &str = "expiring";
 const TTL: Duration = Duration::from_secs(8);
@@ -32,6 +35,8 @@ enum Loss {
     Cut,
     /// The process gets SIGTERM.
     Stop,
+    /// The disk finishes nothing. With `is_busy`, more than a window is written meanwhile.
+    Disk { is_busy: bool },
 }
 
 pub(super) fn failover(platform: &mut Platform<'_, '_>) -> Checked {
@@ -86,10 +91,18 @@ impl Platform<'_, '_> {
         let leader = self.leader(0).ok_or_else(|| self.stuck("the leader stays"))?;
         let voters = self.in_role(Part::Voter);
         let victim = if self.choices.chance(1, 2) { leader } else { *self.choices.pick(&voters) };
-        let loss = *self.choices.pick(&[Loss::Crash, Loss::Silence, Loss::Cut, Loss::Stop]);
+        let mut loss = *self.choices.pick(&[Loss::Crash, Loss::Silence, Loss::Cut, Loss::Stop]);
+        // This is drawn apart, so that it shifts no other choice.
+        if !self.world.setting.memory && self.world.setting.noise.is_multiple_of(4) {
+            loss = Loss::Disk { is_busy: self.world.setting.noise.is_multiple_of(8) };
+        }
         let others: Vec<usize> =
             self.shuffled(all.to_vec()).into_iter().filter(|one| *one != victim).collect();
-        let crowded = if loss == Loss::Cut || self.choices.chance(1, 2) { victim } else { others[1] };
+        let crowded = if matches!(loss, Loss::Cut | Loss::Disk { .. }) || self.choices.chance(1, 2) {
+            victim
+        } else {
+            others[1]
+        };
         self.world.gather_crowd(self.world.node_of(crowded));
         self.run_for(SECOND)?;
         // The clients are busy when the node is lost, or begin a little later.
@@ -105,16 +118,43 @@ impl Platform<'_, '_> {
             Loss::Silence => self.world.power_off(victim),
             Loss::Cut => self.cut(victim, AWAY),
             Loss::Stop => self.world.stop_replica(victim, Request::Stop),
+            Loss::Disk { .. } => self.world.stall_disk(self.world.node_of(victim), AWAY),
         }
         self.world.let_crowd_call(AWAY / 2);
+        match loss {
+            Loss::Disk { is_busy: true } => {
+                self.world.begin_load(self.world.node_of(others[0]), SECOND, BUSY)
+            }
+            Loss::Disk { is_busy: false } if victim != leader => self.expect_calls_at(victim, term)?,
+            _ => {}
+        }
         if loss == Loss::Stop {
             self.await_exits(&[victim])?;
         }
-        let is_silent = victim == leader && matches!(loss, Loss::Silence | Loss::Cut);
+        let is_silent = victim == leader && matches!(loss, Loss::Silence | Loss::Cut | Loss::Disk { .. });
         self.expect_write(others[0], is_calm, is_silent, term)?;
         self.run_for(back_at.max(self.world.now).since(self.world.now))?;
         self.world.start_replica(victim);
         self.run_for(SECOND * 4)
+    }
+
+    /// C7 for the program of a follower whose disk hangs: it is served from memory while the term lasts.
+    fn expect_calls_at(&mut self, follower: usize, term: u64) -> Checked {
+        let node = self.world.node_of(follower);
+        self.run_for(SECOND)?;
+        let write = self.world.write_value(node, 0, 0);
+        let read = self.world.ask(node, Request::Get { key: KEY.into(), read: Read::Linearizable }, BUDGET);
+        self.run_for(BUDGET)?;
+        let is_served =
+            |call| matches!(self.world.own_answer(call), Some(Answer::Written(Ok(_)) | Answer::Read(Ok(_))));
+        if is_served(write) && is_served(read) || self.highest_term() > term {
+            return Ok(());
+        }
+        Err(Violation::new(
+            "C7",
+            "the majority keeps its leader, and a call at a follower whose disk hangs fails",
+        )
+        .into())
     }
 
     /// C7 for an observer: its member stands still, and later loses its route to the other members.

@@ -28,8 +28,9 @@ const LOST_LEADERS: u64 = 3;
 /// The most elections that may fail besides, by a split vote or a vote that waits for its disk.
 const FAILED_ELECTIONS: u64 = 3;
 
-/// A leader may yield beside a copy if calls keep failing for 40 election timeouts. The last failure counts for up to ten of those.
-const FAILING_TIMEOUTS: u32 = 30;
+/// A leader may yield beside a copy if calls keep failing for 40 election timeouts. Each failure counts for up to ten of those.
+const TIMEOUTS_OF_A_FAILURE: u32 = 10;
+const FAILING_TIMEOUTS: u32 = 40 - TIMEOUTS_OF_A_FAILURE;
 
 const YIELDS: &str = "gives up its leadership";
 
@@ -83,9 +84,9 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
             .into());
         }
         // A copy excuses a leader only until calls keep failing.
-        let is_overloaded = rush.burst
-            || platform.world.conduct.pressure.time_of_failures()
-                >= platform.world.setting.election_timeout * FAILING_TIMEOUTS;
+        let timeout = platform.world.setting.election_timeout;
+        let failing_for = platform.world.conduct.pressure.time_of_failures(timeout * TIMEOUTS_OF_A_FAILURE);
+        let is_overloaded = rush.burst || failing_for >= timeout * FAILING_TIMEOUTS;
         if has_yielded && !is_overloaded && worst.stall.is_zero() {
             return Err(Violation::new(
                 "V17",
