@@ -1,5 +1,5 @@
-//! A cluster of another release, upgraded node by node under load. `DISKEYVAL_RELEASED` names the program of that release;
-//! `.ci/release upgrades` runs the tests that have the version of each release in their names.
+//! A cluster of the last release, upgraded node by node under load, and rolled back. `DISKEYVAL_RELEASED` names the program of
+//! that release, as `.ci/release upgrade` does.
 
 #![cfg(unix)]
 
@@ -28,8 +28,6 @@ struct Cluster {
     dir: Scratch,
     ports: [u16; 3],
     old: String,
-    /// Whether the old program knows batches and clients from outside.
-    has_batches: bool,
     /// Further options of the nodes.
     more: &'static [&'static str],
     began: Instant,
@@ -38,11 +36,11 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn new(has_batches: bool) -> Cluster {
+    fn new() -> Cluster {
         let dir = Scratch::with_certs(&[&NAMES[..], &["--client", "web", "--client", "app"]].concat());
         let old = std::env::var("DISKEYVAL_RELEASED").expect("DISKEYVAL_RELEASED names the released program");
         let (ports, began) = (ports(), Instant::now());
-        Cluster { dir, ports, old, has_batches, more: &[], began, upgraded: Mutex::default() }
+        Cluster { dir, ports, old, more: &[], began, upgraded: Mutex::default() }
     }
 
     /// Runs clients at all nodes and upgrades these meanwhile. The answers must be those of one store.
@@ -89,9 +87,7 @@ impl Cluster {
         command.args(["node", "--id", NAMES[which], "--certs", self.dir.path(), "--data", &self.data(which)]);
         command.args(["--listen", &format!("127.0.0.1:{}", self.ports[which])]);
         command.args(self.more);
-        if self.has_batches {
-            command.args(["--allow-client", "web", "--allow-client", "app=app/"]);
-        }
+        command.args(["--allow-client", "web", "--allow-client", "app=app/"]);
         command
     }
 
@@ -133,19 +129,12 @@ impl Cluster {
         until("it is a member again", || node.is_member());
         node.set("upgraded", NAMES[which]);
         upgraded.push(which);
-        let is_old = |other: &usize| !upgraded.contains(other);
-        if self.has_batches {
-            let mut answer = String::new();
-            until("a batch is applied", || {
-                answer = node.ask(ADD);
-                !answer.starts_with("refused: ")
-            });
-            assert!(answer.contains(r#""applied":true"#), "{answer}");
-        } else if (0..3).any(|other| is_old(&other)) {
-            let refused = node.ask(ADD);
-            let names_one = (0..3).filter(is_old).any(|other| refused.contains(NAMES[other]));
-            assert!(refused.starts_with("refused: ") && names_one, "{refused}");
-        }
+        let mut answer = String::new();
+        until("a batch is applied", || {
+            answer = node.ask(ADD);
+            !answer.starts_with("refused: ")
+        });
+        assert!(answer.contains(r#""applied":true"#), "{answer}");
         node
     }
 
@@ -178,136 +167,10 @@ impl Cluster {
     }
 }
 
+/// Three of them are observers.
 #[test]
-fn from_0_1_0_a_cluster_is_upgraded_under_load_and_cannot_go_back() {
-    let cluster = Cluster::new(false);
-    let mut nodes = cluster.upgrade_under_load();
-    until("a batch is applied", || nodes[0].ask(ADD).contains(r#""applied":true"#));
-    assert_eq!(nodes[1].ask("get batches"), "value 1");
-    assert!(nodes[2].ask("lock job 10").starts_with("ok "));
-
-    // The old program refuses the directory, and loses nothing in it.
-    nodes[0].quits();
-    let mut refused = Node::of(&mut cluster.command(Path::new(&cluster.old), 0));
-    refused.error_with("version");
-    assert_ne!(refused.ended().code(), Some(0));
-    nodes[0] = cluster.start(Path::new(NEW), 0);
-    until("it is a member again", || nodes[0].is_member());
-    assert_eq!(nodes[0].ask("get batches"), "value 1");
-}
-
-#[test]
-fn from_0_1_1_a_cluster_is_upgraded_under_load_and_can_go_back() {
-    upgrade_and_go_back();
-}
-
-#[test]
-fn from_0_1_2_a_cluster_is_upgraded_under_load_and_can_go_back() {
-    upgrade_and_go_back();
-}
-
-#[test]
-fn from_0_1_3_a_cluster_is_upgraded_under_load_and_can_go_back() {
-    upgrade_and_go_back();
-}
-
-#[test]
-fn from_0_1_4_a_cluster_is_upgraded_under_load_and_can_go_back() {
-    upgrade_and_go_back();
-}
-
-#[test]
-fn from_0_1_5_a_cluster_is_upgraded_under_load_and_can_go_back() {
-    upgrade_and_go_back();
-}
-
-#[test]
-fn from_0_1_6_a_cluster_is_upgraded_under_load_and_can_go_back() {
-    upgrade_and_go_back();
-}
-
-/// The steps of the manual. The ten old replicas have the first ports, and the ten new ones the others.
-#[test]
-fn from_0_1_3_ten_replicas_are_upgraded_in_a_rollout() {
-    let (dir, ports, old) = (Scratch::new(), ports::<20>(), Cluster::new(true).old);
-    std::fs::write(dir.file("secret"), run(&["secret"]).stdout).expect("a file");
-    let address = |which: usize| format!("127.0.0.1:{}", ports[which]);
-    let start = |which: usize, listed: usize| {
-        let mut command = Command::new(if which < 10 { &old } else { NEW });
-        let names: Vec<String> = (0..listed).map(address).collect();
-        command.args([
-            "node",
-            "--discover",
-            &names.join(","),
-            "--listen",
-            &address(which),
-            "--founding-grace-ms",
-            "300",
-        ]);
-        Node::of(command.args([
-            "--secret-file",
-            &dir.file("secret"),
-            "--data",
-            &dir.file(&which.to_string()),
-        ]))
-    };
-    let serves =
-        |node: &mut Node, value: &str| until("it serves", || node.ask("get k") == format!("value {value}"));
-    let mut nodes: Vec<Node> = (0..10).map(|which| start(which, 10)).collect();
-    nodes[0].set("k", "old");
-    // An address that does not answer would have blocked the founding, so the new ones are listed only now.
-    for (which, node) in nodes.iter_mut().enumerate() {
-        serves(node, "old");
-        node.quits();
-        *node = start(which, 20);
-        serves(node, "old");
-    }
-
-    nodes[0].quits();
-    for which in [10, 11] {
-        nodes.push(start(which, 20));
-        serves(&mut nodes[which], "old");
-    }
-    assert_eq!(nodes[11].json("status")["standing"]["is"], "observer");
-    nodes[11].set("k", "new");
-    assert!(nodes[11].ask("lock job 60").starts_with("ok "));
-    // An old member stores the session of an observer, and reads it again.
-    serves(&mut nodes[1], "new");
-    assert!(nodes[1].ask("snapshot").starts_with("ok "));
-    nodes[1].ends_on(rustix::process::Signal::KILL);
-    nodes[1] = start(1, 20);
-    serves(&mut nodes[1], "new");
-    assert!(!nodes[1].errors_so_far().iter().any(|line| line.contains("corrupted")));
-
-    for which in 1..10 {
-        nodes[which].quits();
-        if which + 11 < 20 {
-            nodes.push(start(which + 11, 20));
-        }
-        serves(nodes.last_mut().expect("there are some"), "new");
-    }
-    nodes[10..].iter_mut().for_each(|node| serves(node, "new"));
-    assert!(nodes[11].ask("unlock job").starts_with("ok "), "the lock was held through the admission");
-}
-
-#[test]
-fn from_0_1_4_thirteen_replicas_are_upgraded_under_load_and_go_back() {
-    upgrade_thirteen_replicas();
-}
-
-#[test]
-fn from_0_1_5_thirteen_replicas_are_upgraded_under_load_and_go_back() {
-    upgrade_thirteen_replicas();
-}
-
-#[test]
-fn from_0_1_6_thirteen_replicas_are_upgraded_under_load_and_go_back() {
-    upgrade_thirteen_replicas();
-}
-
-/// Upgrades a cluster with observers under load, and takes the upgrade back.
-fn upgrade_thirteen_replicas() {
-    let (dir, ports, old) = (Scratch::new(), ports::<13>(), Cluster::new(true).old);
+fn thirteen_replicas_are_upgraded_under_load_and_go_back() {
+    let (dir, ports, old) = (Scratch::new(), ports::<13>(), Cluster::new().old);
     std::fs::write(dir.file("secret"), run(&["secret"]).stdout).expect("a file");
     let names = ports.map(|port| format!("127.0.0.1:{port}"));
     let start = |program: &str, which: usize| {
@@ -349,22 +212,8 @@ fn upgrade_thirteen_replicas() {
 }
 
 #[test]
-fn from_0_1_4_nodes_serve_a_new_client_with_a_prefix() {
-    serve_a_new_client();
-}
-
-#[test]
-fn from_0_1_5_nodes_serve_a_new_client_with_a_prefix() {
-    serve_a_new_client();
-}
-
-#[test]
-fn from_0_1_6_nodes_serve_a_new_client_with_a_prefix() {
-    serve_a_new_client();
-}
-
-fn serve_a_new_client() {
-    let cluster = Cluster::new(true);
+fn old_nodes_serve_a_new_client_with_a_prefix() {
+    let cluster = Cluster::new();
     let _old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));
     let [cert, key, ca] =
         ["client-app.pem", "client-app-key.pem", "ca.pem"].map(|name| cluster.dir.file(name));
@@ -392,20 +241,10 @@ fn serve_a_new_client() {
     assert_eq!(counted, Ok(300));
 }
 
-/// That release does not pack its keys.
+/// Both releases count the same bytes for the quota, so a full store fits after a rollback, too.
 #[test]
-fn from_0_1_5_a_full_store_has_the_same_state_before_and_after_a_rollback() {
-    roll_back_a_full_store();
-}
-
-#[test]
-fn from_0_1_6_a_full_store_has_the_same_state_before_and_after_a_rollback() {
-    roll_back_a_full_store();
-}
-
-/// All releases count the same bytes for the quota, so a full store fits after a rollback, too.
-fn roll_back_a_full_store() {
-    let cluster = Cluster { more: &["--state-bytes", "2Mi"], ..Cluster::new(true) };
+fn a_full_store_has_the_same_state_before_and_after_a_rollback() {
+    let cluster = Cluster { more: &["--state-bytes", "2Mi"], ..Cluster::new() };
     let programs = [NEW, &cluster.old, NEW].map(Path::new);
     let mut nodes = [0, 1, 2].map(|which| cluster.start(programs[which], which));
     until("a batch is applied", || nodes[0].ask(ADD).contains(r#""applied":true"#));
@@ -431,8 +270,9 @@ fn roll_back_a_full_store() {
     }
 }
 
-fn upgrade_and_go_back() {
-    let cluster = Cluster::new(true);
+#[test]
+fn fixed_members_are_upgraded_under_load_and_go_back() {
+    let cluster = Cluster::new();
     // What the old nodes store is there afterwards, and clients of both versions are served by nodes of both.
     let mut old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));
     assert!(cluster.ask_from_outside(NEW, &["set", "by-new-client", "1"]).starts_with("ok "));
@@ -447,9 +287,17 @@ fn upgrade_and_go_back() {
     assert_eq!(cluster.ask_from_outside(&cluster.old, &["get", "by-new-client"]), "value 1");
     assert!(cluster.ask_from_outside(&cluster.old, &["set", "by-old-client", "1"]).starts_with("ok "));
 
-    // The formats are the same, so the old program can take over a directory again.
-    nodes[0].quits();
-    nodes[0] = cluster.start(Path::new(&cluster.old), 0);
-    until("it is a member again", || nodes[0].is_member());
-    assert_eq!(nodes[0].ask("get by-old-client"), "value 1");
+    // The formats are the same, so the old program can take over each directory again.
+    assert!(nodes[2].ask("unlock job").starts_with("ok "));
+    let before = nodes[0].json(r#"scan """#)["pairs"].take();
+    assert!(before.as_array().is_some_and(|pairs| pairs.len() as u64 > KEYS), "{before}");
+    for (which, node) in nodes.iter_mut().enumerate() {
+        node.quits();
+        *node = cluster.start(Path::new(&cluster.old), which);
+        until("it serves again", || node.is_member() && node.ask("get by-old-client") == "value 1");
+    }
+    for node in &mut nodes {
+        until("it serves", || node.ask("get by-old-client") == "value 1");
+        assert_eq!(node.json(r#"scan """#)["pairs"], before);
+    }
 }

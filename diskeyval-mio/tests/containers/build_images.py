@@ -2,7 +2,7 @@
 
     python3 build_images.py DIRECTORY RELEASED [IMAGE[=PROGRAM]...]
 
-RELEASED is the command of 0.1.3. Each image (diskeyval, released, shop, pause) becomes DIRECTORY/IMAGE.tar.
+RELEASED is the command of the last release. Each image (diskeyval, released, shop, pause) becomes DIRECTORY/IMAGE.tar.
 With PROGRAM, the image diskeyval or shop gets that file, and nothing is compiled for it.
 """
 

@@ -18,7 +18,6 @@ from sandbox import (
     enter,
     fails,
     manual,
-    released_file,
     say,
     sh,
     start,
@@ -174,23 +173,12 @@ def upgrades() -> None:
     sh("docker tag diskeyval current; docker tag released diskeyval")
     load = first_lines()
     assert_all_run("released")
-    with load.case("upgrade of the image of 0.1.3"):
+    with load.case("upgrade of the image of the last release"):
         sh("docker tag current diskeyval")
         sh(manual("--no-deps"))
     assert_all_run("current")
     sh(task("Delete all data"))
     assert not sh("docker volume ls --quiet")
-
-    Path("released.yaml").write_text(released_file("docs/compose.yaml"))
-    sh("docker tag released diskeyval-node; docker tag released diskeyval-secrets")
-    sh("docker compose --file released.yaml up --detach --wait")
-    load = connect(addresses())
-    with load.case("upgrade of the compose file of 0.1.3"):
-        join, take_over = manual("--remove-orphans").split("&&", 1)
-        sh(join)
-        load.entrances = PORTS
-        sh(take_over)
-    assert_all_run("current")
 
 
 def mixed() -> None:

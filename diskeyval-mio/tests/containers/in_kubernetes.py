@@ -122,7 +122,7 @@ def statefulset(images: list[Path]) -> None:
     current = manifest.read_text()
     manifest.write_text(released_file(str(manifest)).replace("diskeyval:1", "released:1"))
     load = install()
-    with load.case("rollout from the image and the manifest of 0.1.3"):
+    with load.case("rollout from the image and the manifest of the last release"):
         manifest.write_text(current)
         sh(task("Upgrade"))
         sh(ROLLED_OUT)

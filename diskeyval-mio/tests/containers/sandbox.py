@@ -15,9 +15,9 @@ from typing import TypeVar
 T = TypeVar("T")
 
 REPOSITORY = Path(__file__).resolve().parents[3]
-PAGE = "".join((REPOSITORY / f"docs/src/{page}.md").read_text() for page in ("deployment", "older-releases"))
-# The commit of 0.1.3.
-RELEASED = "39bfa48df32c24b62ce8f3cb93e426e11281e446"
+PAGE = (REPOSITORY / "docs/src/deployment.md").read_text()
+# The commit of the last release.
+(RELEASED,) = re.findall(r"^last_release=(\w+)$", (REPOSITORY / ".ci/release").read_text(), re.MULTILINE)
 BEGAN = time.monotonic()
 INSIDE = "SANDBOX_DIRECTORY"
 

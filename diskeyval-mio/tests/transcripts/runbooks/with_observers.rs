@@ -208,7 +208,7 @@ fn a_fleet_is_scaled_down_to_one() {
     fleet.serves(0);
 }
 
-/// `.ci/release upgrades` names the last release. Otherwise the same program stands in for it.
+/// `.ci/release upgrade` names the last release. Otherwise the same program stands in for it.
 #[test]
 fn a_release_is_rolled_back() {
     let mut fleet = Fleet::start();
