@@ -118,9 +118,6 @@ spec:
           resources:
             requests: {cpu: 250m, memory: 1Gi}
             limits: {memory: 1Gi}
-          # A process that is larger than its new limit would be killed. A restart fits it from the start.
-          resizePolicy:
-            - {resourceName: memory, restartPolicy: RestartContainer}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -128,9 +128,6 @@ spec:
           resources:
             requests: {cpu: 100m, memory: 512Mi, ephemeral-storage: 2Gi}
             limits: {memory: 512Mi}
-          # A process that is larger than its new limit would be killed. A restart fits it from the start.
-          resizePolicy:
-            - {resourceName: memory, restartPolicy: RestartContainer}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
