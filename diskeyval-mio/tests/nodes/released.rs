@@ -138,6 +138,7 @@ struct Release {
 }
 
 impl Release {
+    #[expect(clippy::print_stdout, reason = "a test that fails shows the release")]
     fn since(first: &str) -> impl Iterator<Item = Release> {
         let first = RELEASES.iter().position(|version| *version == first).expect("a release");
         RELEASES[first..].iter().map(|version| {
@@ -281,6 +282,7 @@ fn the_directory_of_an_observer_of_each_release_has_all_keys() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the age of a backup counts by the date")]
 fn the_backup_of_each_release_restores_whole() {
     for release in Release::since("0.1.2") {
         let (backup, data) = (release.file("backup.dkv"), release.dir.file("data"));
