@@ -1,6 +1,7 @@
 //! Errors of requests, of the configuration, of storage and of connections.
 
 mod doubt;
+mod fault;
 mod hindrance;
 mod link;
 mod obstacle;
@@ -10,8 +11,9 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::time::Duration;
 
-use crate::types::{Address, CLUSTER_OF_ALONE, FileName, ID_OF_ALONE, Index, NodeId};
+use crate::types::{Address, CLUSTER_OF_ALONE, FileName, ID_OF_ALONE, NodeId};
 pub use doubt::Doubt;
+pub use fault::Fault;
 pub use hindrance::Hindrance;
 pub(crate) use link::PUT_BACK;
 pub use link::{CloseReason, DialError};
@@ -312,44 +314,6 @@ impl fmt::Display for Refusal {
     }
 }
 
-/// Reason why a node halted. It does nothing more until it is restarted.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
-pub enum Fault {
-    /// The state of this node differs from that of an agreeing majority.
-    Diverged {
-        /// Log index at which the states were compared.
-        at: Index,
-    },
-    /// The states of the members differ, and no majority agrees.
-    NoAgreement {
-        /// Log index at which the states were compared.
-        at: Index,
-    },
-    /// A leader tried to overwrite an entry that this node knows to be committed. A member has lost
-    /// acknowledged data, or there is a bug.
-    CommittedOverwritten {
-        /// Index of the entry.
-        at: Index,
-    },
-    /// A committed entry cannot be decoded.
-    Unreadable {
-        /// Index of the entry.
-        at: Index,
-    },
-    /// The node's directory cannot be used.
-    Storage(StorageFault),
-    /// The cluster has admitted another incarnation of this node: a process with the same id has replaced
-    /// this one.
-    Superseded,
-    /// The keys of this node do not match the hash that is updated with every change: the memory of the
-    /// machine is faulty, or there is a bug.
-    Corrupted {
-        /// Index of the last entry that the state reflects.
-        at: Index,
-    },
-}
-
 /// Reason why a node's directory cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
@@ -443,38 +407,6 @@ impl fmt::Display for StorageFault {
             StorageFault::Failed { what, why } => {
                 write!(f, "the disk has failed: {what}: {why}; what has reached it is not known")
             }
-        }
-    }
-}
-
-impl fmt::Display for Fault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Fault::Diverged { at } => {
-                write!(
-                    f,
-                    "the state of this node differs from the majority's at index {at}: restart it empty"
-                )
-            }
-            Fault::NoAgreement { at } => {
-                write!(f, "the states of the members differ at index {at}, and no majority agrees")
-            }
-            Fault::CommittedOverwritten { at } => {
-                write!(
-                    f,
-                    "a leader asked to overwrite the committed entry {at}: a member lost what it had promised"
-                )
-            }
-            Fault::Superseded => f.write_str(
-                "another process with this node id was admitted while this one was away: stop the other process, or, \
-                 if it is the one you want, leave this one stopped",
-            ),
-            Fault::Unreadable { at } => write!(f, "the committed entry {at} cannot be understood"),
-            Fault::Corrupted { at } => write!(
-                f,
-                "the keys at index {at} do not add up to the hash that was kept of them: this machine's memory has failed, or this is a bug"
-            ),
-            Fault::Storage(why) => why.fmt(f),
         }
     }
 }
