@@ -4,7 +4,8 @@
 //! cannot serve, the client goes on with another one.
 //!
 //! `uplink.rs` has the connection and the writes. Reads are asked again, and the client names the latest revision that it has seen,
-//! so it is never led back.
+//! so it is never led back. For the same reason it follows another cluster only if that was recovered or restored since: the first
+//! answer of a node has its revision, which tells.
 
 mod connection;
 mod nodes;
@@ -20,16 +21,18 @@ use core::time::Duration;
 
 use crate::io::{Answer, Effect, Input, Request};
 use crate::kv::CLIENT_WINDOW;
+use crate::mutants::mutate;
 use crate::prng::{Prng, Seed};
 use crate::requests::{FOR_LEASES, PendingRequests};
-use crate::transport::ClientMessage;
 use crate::transport::client_wire::{CLIENT_VERSIONS, INSTANCES, PROCESSES};
+use crate::transport::{ClientMessage, ClientQuestion};
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
     Asker, ClientKey, ClientSettings, CloseReason, ClusterId, ConnId, Deadline, Description, Instant, Limits,
-    Metrics, Refusal, Ticket, Timer,
+    Metrics, Refusal, Ticket, Timer, is_successor, millis,
 };
 pub(crate) use connection::Expectation;
+use connection::Welcome;
 use questions::Questions;
 pub(crate) use uplink::Uplink;
 
@@ -38,6 +41,9 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// How long a client that stops waits for the end of its leases.
 const STOPS_WITHIN: Duration = Duration::from_millis(500);
+
+/// The time that a node of another cluster gets to tell its revision. The attempt to connect has its own limit.
+const REVISION_WITHIN: Duration = Duration::from_secs(1);
 
 /// The largest number of writes under way. The window of numbers is four times as large, and leases need some.
 const MOST_WRITES: usize = 2000;
@@ -59,8 +65,8 @@ pub struct ClientEngine {
     questions: Questions,
     uplink: Uplink,
     cluster: Option<ClusterId>,
-    /// The clusters that it has left. It does not go back to one.
-    left: Vec<ClusterId>,
+    /// The cluster that it has last refused, since a node has served it. That is reported once.
+    refused: Option<ClusterId>,
     /// The requests to stop, while leases are being ended.
     stopping: Vec<Ticket>,
     is_stopped: bool,
@@ -83,7 +89,7 @@ impl ClientEngine {
             questions: Questions::new(key),
             uplink: Uplink::new(settings.nodes, 0, settings.session_ttl, prng),
             cluster: None,
-            left: Vec::new(),
+            refused: None,
             stopping: Vec::new(),
             is_stopped: false,
         }
@@ -209,13 +215,16 @@ impl ClientEngine {
                     self.uplink.nodes.learn(members);
                     return Err(CloseReason::NoInstances);
                 }
-                self.enter(cluster)?;
-                self.uplink.connected(conn, members, &mut self.requests);
-                if self.process.is_some() && version >= PROCESSES {
-                    let described = Description { host_name: self.process.clone(), ..Description::default() };
-                    self.uplink.send(ClientMessage::Describe(described.into()));
+                let welcome = Welcome { version, cluster, members };
+                match self.cluster {
+                    Some(ours) if ours != cluster => self.ask_for_revision(conn, welcome),
+                    _ => self.enter(conn, welcome),
                 }
-                self.questions.repeat_all(version);
+            }
+            ClientMessage::Answer { applied, .. } if !is_up => self.follow(conn, applied)?,
+            // The members of another cluster must not displace those of the client's own.
+            ClientMessage::Members(members) if let Some(welcome) = self.welcome_on(conn) => {
+                welcome.members = members;
             }
             ClientMessage::Answer { question, applied, answer } if is_up => {
                 self.uplink.record_answer(applied, &answer);
@@ -233,19 +242,53 @@ impl ClientEngine {
         Ok(())
     }
 
-    /// The node belongs to this cluster. Revisions, sessions and leases of another one mean nothing there.
-    fn enter(&mut self, cluster: ClusterId) -> Result<(), CloseReason> {
-        let Some(former) = self.cluster.replace(cluster).filter(|former| *former != cluster) else {
-            return Ok(());
-        };
-        if self.left.contains(&cluster) {
-            self.cluster = Some(former);
-            return Err(CloseReason::OtherCluster { theirs: cluster, ours: former });
+    /// Lets the node of a connection serve this client.
+    fn enter(&mut self, conn: ConnId, Welcome { version, cluster, members }: Welcome) {
+        (self.cluster, self.refused) = (Some(cluster), None);
+        self.uplink.connected(conn, members, &mut self.requests);
+        if self.process.is_some() && version >= PROCESSES {
+            let described = Description { host_name: self.process.clone(), ..Description::default() };
+            self.uplink.send(ClientMessage::Describe(described.into()));
         }
-        self.left.push(former);
-        self.uplink.seen = 0;
+        self.questions.repeat_all(version);
+    }
+
+    /// Asks a node of another cluster for its revision. Until the answer, the connection is an attempt, and carries no request.
+    fn ask_for_revision(&mut self, conn: ConnId, welcome: Welcome) {
+        let Some(open) = self.uplink.nodes.open(conn) else { return };
+        open.welcome = Some(welcome);
+        // Every client may ask for the status.
+        let what = ClientQuestion::Status;
+        open.send(
+            ClientMessage::Ask { question: 0, within: millis(REVISION_WITHIN), seen: 0, what },
+            self.uplink.now,
+        );
+    }
+
+    /// Returns the welcome of a node that was asked for its revision.
+    fn welcome_on(&mut self, conn: ConnId) -> Option<&mut Welcome> {
+        self.uplink.nodes.open(conn)?.welcome.as_mut()
+    }
+
+    /// Goes on with the cluster of a node that is at this revision, if that is a successor of the client's.
+    fn follow(&mut self, conn: ConnId, revision: u64) -> Result<(), CloseReason> {
+        let open = self.uplink.nodes.open(conn).ok_or(CloseReason::OutOfPlace)?;
+        let (welcome, ours) = open.welcome.take().zip(self.cluster).ok_or(CloseReason::OutOfPlace)?;
+        let follows = is_successor(revision, self.uplink.seen);
+        mutate!(follows, ClientFollowsAnyCluster => true);
+        if !follows {
+            let why = CloseReason::NoSuccessor { theirs: welcome.cluster, ours };
+            if self.refused.replace(welcome.cluster) != Some(welcome.cluster) {
+                let node = open.node.clone();
+                self.uplink.report_link_down(node, why.clone());
+            }
+            return Err(why);
+        }
+        // With this revision, the former cluster is no successor in turn. Its sessions and leases mean nothing here.
+        self.uplink.seen = revision;
         self.uplink.lose_session(&mut self.requests);
         self.requests.leave_cluster();
+        self.enter(conn, welcome);
         Ok(())
     }
 

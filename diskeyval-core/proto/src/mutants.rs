@@ -257,6 +257,7 @@ mutants! {
     DoubtMovesSession, "doubt-moves-session", "C1", "A client repeats writes of a session that has ended in its next one.";
     FormerInstanceKeepsItsSession, "former-instance-keeps-its-session", "C1", "A late write of a client's former process takes effect, although the next process with the same instance has a session.";
     LeasesChangeCluster, "leases-change-cluster", "C1", "A client keeps its leases when it comes to another cluster.";
+    ClientFollowsAnyCluster, "client-follows-any-cluster", "C2", "A client follows a cluster that is older than its own.";
     MembersAreSentOnce, "members-are-sent-once", "C2", "A client learns the members only when it connects.";
     SeenIgnored, "seen-ignored", "C2", "A node answers a client from a state that is older than what the client has seen.";
     PageOfAnotherConnection, "page-of-another-connection", "C2", "A client asks a node for the next page of a scan by the number that another node has given it.";

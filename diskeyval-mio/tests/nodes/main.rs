@@ -39,6 +39,7 @@ mod rotation;
 mod service_calls;
 mod signals;
 mod states;
+mod successors;
 mod troubles;
 mod undo;
 mod warnings;

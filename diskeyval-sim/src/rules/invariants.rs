@@ -544,7 +544,7 @@ impl Checker for Invariants {
 
     fn client_turn(&mut self, turn: &ClientTurn<'_>) -> Result<(), Violation> {
         let Invariants { clusters, findings, expiry, .. } = self;
-        let is_elsewhere = turn.connected.is_some_and(|node| clusters.serves(node, turn.client));
+        let is_elsewhere = turn.connected.is_some_and(|node| clusters.serves(node, turn.client, findings));
         let Cluster { clients, .. } = clusters.of_client(turn.client);
         if let Some(session) = turn.lost_session.filter(|_| !is_elsewhere)
             && clients.store.has_lease(session)

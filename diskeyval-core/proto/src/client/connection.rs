@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
@@ -9,7 +10,7 @@ use bytes::{Bytes, BytesMut};
 use crate::io::Effect;
 use crate::transport::client_wire::ClientMessage;
 use crate::transport::{Frame, FrameDecoder, write_client, write_goodbye, write_ping};
-use crate::types::{Address, CloseReason, ConnId, Instant, MAX_FRAME, NodeId};
+use crate::types::{Address, CloseReason, ClusterId, ConnId, Instant, MAX_FRAME, Member, NodeId};
 
 /// Without a word of the node for this long, it is asked for one; and after the longer time it is given up. First while the
 /// client waits for something, then otherwise.
@@ -45,6 +46,8 @@ pub(super) struct Open {
     pub(super) address: Address,
     /// What the node cannot do now.
     pub(super) trouble: Option<String>,
+    /// The welcome of a node of another cluster, until that node has told its revision.
+    pub(super) welcome: Option<Welcome>,
     decoder: FrameDecoder,
     out: BytesMut,
     unsent: usize,
@@ -56,6 +59,14 @@ pub(super) struct Open {
     was_waiting: bool,
     /// Since when the client has waited for reads or writes, or when the node last did one of them.
     unserved_since: Option<Instant>,
+}
+
+/// What a node says first.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct Welcome {
+    pub(super) version: u16,
+    pub(super) cluster: ClusterId,
+    pub(super) members: Vec<Member>,
 }
 
 /// What a client expects of its node. It sets the timeouts of the connection.
@@ -98,6 +109,7 @@ impl Open {
             node,
             address,
             trouble: None,
+            welcome: None,
             decoder: FrameDecoder::new(MAX_FRAME),
             out: BytesMut::new(),
             unsent: 0,

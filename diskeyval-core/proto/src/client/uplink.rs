@@ -442,9 +442,12 @@ impl Uplink {
             requests.set_route(None);
             self.nodes.dial_last(&open.node, &open.address);
             self.nodes.failed(&open.address, why.clone(), self.now, &mut self.prng);
-            let (peer, why) = (Identity::Node(open.node), CloseReason::Broken(why));
-            self.effects.push_back(Effect::Event(Event::LinkDown { peer, why }));
+            self.report_link_down(open.node, CloseReason::Broken(why));
         }
+    }
+
+    pub(super) fn report_link_down(&mut self, node: NodeId, why: CloseReason) {
+        self.effects.push_back(Effect::Event(Event::LinkDown { peer: Identity::Node(node), why }));
     }
 
     pub(crate) fn keep_connected(&mut self, expectation: Expectation, requests: &mut PendingRequests) {

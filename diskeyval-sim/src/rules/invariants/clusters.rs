@@ -85,10 +85,17 @@ impl Clusters {
     }
 
     /// Handles that a node serves a client from now on. Returns whether it belongs to another cluster than the last one.
-    pub(super) fn serves(&mut self, node: usize, client: u64) -> bool {
+    pub(super) fn serves(&mut self, node: usize, client: u64, findings: &mut Findings) -> bool {
         let next = self.at_welcome.get(&(node, client)).copied().unwrap_or(0);
         let former = self.of_clients.insert(client, next).unwrap_or(0);
         if former != next {
+            let (seen, revision) =
+                (self.clusters[former].clients.seen_by(client), self.clusters[next].clients.store.applied());
+            if revision < seen {
+                findings.broken("C2", || {
+                    format!("c{client} has seen revision {seen}, and follows another cluster, which is at revision {revision}")
+                });
+            }
             let requests = self.clusters[former].clients.client_leaves(client);
             self.clusters[next].clients.client_enters(requests);
         }

@@ -1,30 +1,86 @@
-//! A client that comes from one cluster to another. Numbers of the former one can mean something else there.
+//! A client that meets another cluster.
 
 use super::*;
 use crate::types::LeaseAction;
 
-/// All nodes of a memory-only cluster restart, and found another one. A lease of the client has the number of its next session.
-#[test]
-fn a_lease_ends_with_its_cluster() {
-    let mut cluster = web();
-    for number in 0..20 {
-        assert!(cluster.batch(Op::set("k", number.to_string())).is_ok());
+impl Cluster {
+    /// Replaces all nodes by empty ones, which found another cluster.
+    fn found_anew(&mut self) {
+        (0..3).for_each(|node| self.world.nodes[node].engine = None);
+        (0..3).for_each(|node| self.restart(node, 100 + node as u64));
+        self.run(Duration::from_secs(3));
+        assert!(self.status(0).cluster_id.is_some_and(|present| Some(present) != self.client.cluster));
     }
-    let ttl = Duration::from_secs(30);
-    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else { panic!() };
-    assert!(cluster.batch(Op::set("lock", "mine").expires(lease)).is_ok());
-    let former = cluster.status(0).cluster_id;
-    cluster.is_unreachable = true;
-    (0..3).for_each(|node| cluster.world.nodes[node].engine = None);
-    (0..3).for_each(|node| cluster.restart(node, 100 + node as u64));
-    cluster.run(Duration::from_secs(3));
-    assert!(cluster.status(0).cluster_id.is_some_and(|present| Some(present) != former));
-    // Others write there until the next revision is the number of the lease.
+
+    /// Cuts a node off, and forces a new cluster there. The client reaches no node meanwhile.
+    fn recover(&mut self, node: usize) {
+        (self.is_unreachable, self.cut_off) = (true, Some(node));
+        self.cut();
+        self.run(Duration::from_secs(4));
+        self.world.ask(node, Request::Recover, WITHIN);
+        self.run(Duration::from_secs(1));
+        assert!(self.status(node).cluster_id.is_some_and(|present| Some(present) != self.client.cluster));
+    }
+
+    fn error_of_a_read(&mut self) -> String {
+        match self.answer(Request::Get { key: "k".into(), read: Read::Local }) {
+            Answer::Read(Err(error @ Error::Refused(Refusal::NoQuorum { .. }))) => error.to_string(),
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
+/// The other cluster has more revisions than the client has seen, and is no successor all the same.
+#[test]
+fn a_client_refuses_a_cluster_that_began_empty_and_says_why() {
+    let mut cluster = web();
+    assert!(cluster.batch(Op::set("k", "1")).is_ok());
+    cluster.found_anew();
     let leader = cluster.leader();
-    while cluster.status(leader).last_applied.0 + 1 < lease.0 {
+    while cluster.status(leader).last_applied.0 <= cluster.client.uplink.seen {
         cluster.world.ask(leader, Request::Write(Command::set("other", "x")), WITHIN);
         cluster.run(Duration::from_millis(20));
     }
+    let revision = cluster.status(leader).last_applied;
+
+    let error = cluster.error_of_a_read();
+    assert!(error.contains("no successor") && error.contains("restart the client"), "{error}");
+    assert!(matches!(cluster.batch(Op::set("k", "2")), Err(Error::Refused(_))));
+    assert_eq!(cluster.status(leader).last_applied, revision, "nothing was written there");
+
+    cluster.replace_client(10);
+    assert_eq!(cluster.get("k"), None);
+}
+
+#[test]
+fn a_client_follows_a_recovery_and_does_not_go_back() {
+    let mut cluster = Cluster::new("web", &["web=k".parse().expect("a rule")]);
+    assert!(cluster.batch(Op::set("k", "1")).is_ok());
+    cluster.run(Duration::from_millis(100));
+    cluster.recover(0);
+    // Only the survivor answers. The client makes no call there, so no answer tells it a revision.
+    let former = [1, 2].map(|node| cluster.world.nodes[node].engine.take());
+    cluster.is_unreachable = false;
+    cluster.connect_to(|node| node == 0);
+
+    cluster.frozen = Some(0);
+    (1..).zip(former).for_each(|(node, engine)| cluster.world.nodes[node].engine = engine);
+    cluster.cut();
+    cluster.run(Duration::from_secs(3));
+    assert!(cluster.error_of_a_read().contains("no successor"));
+
+    cluster.frozen = None;
+    assert_eq!(cluster.get("k").as_deref(), Some("1"));
+    assert!(cluster.batch(Op::set("k", "2")).is_ok());
+}
+
+#[test]
+fn a_lease_ends_with_its_cluster() {
+    let mut cluster = web();
+    let ttl = Duration::from_secs(30);
+    let Answer::Leased(Ok(lease)) = cluster.answer(Request::Lease { handle: 7, ttl }) else { panic!() };
+    cluster.recover(0);
+    (1..3).for_each(|node| cluster.world.nodes[node].engine = None);
     // This write names the lease, and has not left the client.
     let late = cluster.ask(Request::Batch(Op::set("lock", "mine").expires(lease).into()));
     cluster.run(Duration::from_millis(50));

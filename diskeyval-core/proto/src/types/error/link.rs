@@ -123,6 +123,14 @@ pub enum CloseReason {
     Goodbye(String),
     /// The connection broke, with this error.
     Broken(String),
+    /// The node belongs to a cluster that was not recovered or restored from that of this client. There the client would read
+    /// older data than it has seen, and get lower fencing tokens.
+    NoSuccessor {
+        /// Id of its cluster.
+        theirs: ClusterId,
+        /// Id of the cluster of this client.
+        ours: ClusterId,
+    },
 }
 
 impl CloseReason {
@@ -165,6 +173,11 @@ impl fmt::Display for CloseReason {
             CloseReason::OtherCluster { theirs, ours } => {
                 write!(f, "it belongs to cluster {theirs}, and this node to {ours}: they are separate clusters")
             }
+            CloseReason::NoSuccessor { theirs, ours } => write!(
+                f,
+                "the node belongs to cluster {theirs}, which is no successor of the client's cluster {ours}: bring back that cluster's \
+                 directories, or restore its backup. If the cluster was created anew on purpose, restart the client"
+            ),
             CloseReason::MembersDisagree => f.write_str(
                 "it was started with other initial members: give every node the same set of ids, then restart",
             ),

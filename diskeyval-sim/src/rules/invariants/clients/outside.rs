@@ -39,7 +39,7 @@ impl Clients {
         {
             fate.is_from_outside = true;
         }
-        let seen = self.outside.seen.get(&client).copied().unwrap_or(0);
+        let seen = self.seen_by(client);
         let question = self.questions;
         self.questions += 1;
         let of_it = self.outside.pending.values().filter(|pending| pending.client == client);
@@ -47,6 +47,11 @@ impl Clients {
         let oldest = writes.map(|pending| pending.question).min().unwrap_or(question);
         let pending = Pending { client, question, oldest, asked, then, seen };
         self.outside.pending.insert(ticket, pending);
+    }
+
+    /// Returns the latest revision that the process of a client has seen.
+    pub(crate) fn seen_by(&self, client: u64) -> u64 {
+        self.outside.seen.get(&client).copied().unwrap_or(0)
     }
 
     /// The process of a client has died. The outcome of its writes is unknown, and the next process has seen nothing.
