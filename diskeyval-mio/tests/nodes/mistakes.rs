@@ -69,6 +69,28 @@ fn a_secret_file_is_private_and_never_overwritten() {
 }
 
 #[test]
+fn a_redirected_secret_is_private_unless_it_joins_others() {
+    for (script, mode, lines) in [
+        ("$0 secret > file", 0o600, 1),
+        ("$0 secret >> file", 0o600, 1),
+        ("echo old > file; $0 secret > file", 0o600, 1),
+        ("{ echo old; $0 secret; } > file", 0o600, 2),
+        // A node reads this file through its group.
+        ("$0 secret file; chmod 640 file; $0 secret >> file", 0o640, 2),
+        ("$0 secret | cat > file", 0o644, 1),
+    ] {
+        let dir = Scratch::new();
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-ec", &format!("umask 022; {script}"), env!("CARGO_BIN_EXE_diskeyval")]);
+        let done = shell.current_dir(dir.path()).output().expect("it runs");
+        assert!(done.status.success() && done.stderr.is_empty(), "{script}: {done:?}");
+        let file = dir.file("file");
+        assert_eq!(fs::metadata(&file).expect("a file").permissions().mode() & 0o777, mode, "{script}");
+        assert_eq!(fs::read_to_string(&file).expect("a file").lines().count(), lines, "{script}");
+    }
+}
+
+#[test]
 fn watchers_leave_room_for_the_operator() {
     let dev = Dev::start(&[]);
     // Each has 60 s for a line, so the writes go on until all have begun to watch.

@@ -30,7 +30,7 @@ fn shell(dir: &Scratch, script: &str) -> Output {
 fn no_message_gets_into_a_file_that_shares_its_stream_with_stderr() {
     let dir = scratch();
     let _node = serving(&dir);
-    // The misspelt variable and the mode of the secret cause warnings.
+    // The misspelt variable causes a warning.
     let start = "set -e; umask 022; export DISKEYVAL_DAT=x";
     for to_file in ["> file 2>&1", "2>&1 | cat > file"] {
         for (command, check) in [
