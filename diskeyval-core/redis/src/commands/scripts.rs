@@ -163,7 +163,11 @@ impl Commands for ScriptCommands<'_, '_> {
             return Err("ERR Write commands are not allowed from read-only scripts.".into());
         }
         self.has_written |= command.writes();
-        let reply = self.call.run(command, words);
+        let reply = self.call.run(command, words).map(|reply| match reply {
+            // Lua prints a number with 14 digits, and revisions have 16 after a restore. Successive fencing tokens would be equal.
+            Reply::Integer(revision) if command.name == "revision" => Reply::bulk(format!("{revision}")),
+            reply => reply,
+        });
         if self.has_written && self.call.keys.listings > self.listings {
             self.fatal = Some(
                 "ERR a script that writes cannot use KEYS, SCAN, DBSIZE, RANDOMKEY or FLUSHDB: find the keys first, and pass them to it".into(),

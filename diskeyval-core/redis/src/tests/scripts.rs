@@ -132,3 +132,18 @@ fn a_long_script_uses_the_cursors_and_scripts_of_the_node() {
     ask_as(&mut local, CLIENT, &["MULTI", &format!("{scan} 0"), "SCRIPT LOAD \"return 7\"", "EXEC"]);
     expect(&mut local, &[("EVALSHA 59b6ab2fbe0ee4b25733de0f62e6cda4899ef8e9 0", ":7")]);
 }
+
+#[test]
+fn a_revision_is_a_string_only_inside_scripts() {
+    let mut local = LocalRedis::default();
+    assert_eq!(ask_as(&mut local, CLIENT, &["SET k 7", "REVISION k"]), "+OK\r\n:3\r\n");
+    for (script, reply) in [
+        ("return redis.call('revision', 'k')", "$1\r\n3\r\n"),
+        ("redis.setresp(3) return type(redis.pcall('REVISION', 'k'))", "$6\r\nstring\r\n"),
+        ("return tonumber(redis.call('revision', 'k'))", ":3\r\n"),
+        ("return redis.call('revision', 'none') == false", ":1\r\n"),
+        ("return type(redis.call('strlen', 'k'))", "$6\r\nnumber\r\n"),
+    ] {
+        assert_eq!(ask_as(&mut local, CLIENT, &[&format!("EVAL \"{script}\" 0")]), reply, "{script}");
+    }
+}
