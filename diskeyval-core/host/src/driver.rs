@@ -1,6 +1,7 @@
 //! What runs an engine: the preparation of a node, its turns, and what goes in and out of a turn.
 
 mod alone;
+pub(crate) mod directories;
 pub(crate) mod dropped_writes;
 pub(crate) mod event_log;
 mod flight;

@@ -48,6 +48,7 @@ pub use disk::volume::VolumeGauge;
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
 pub use diskeyval_proto::internal::{BuildIdHasher, EngineExt, SettingsExt, is_lock_key, options};
 pub use diskeyval_redis::copied as redis_keys;
+pub use driver::directories::check_replaced_directory;
 pub use driver::dropped_writes::DroppedWrites;
 pub use driver::event_log::EventLog;
 pub use driver::inbox::{Admission, Inbox, InboxMessage, Requester};

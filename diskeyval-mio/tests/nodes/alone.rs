@@ -20,6 +20,13 @@ fn of_production(dir: &Scratch) -> Config {
         .persist(&dir.file("data"))
 }
 
+/// Returns the same lines, without the name of the cluster.
+fn of_a_laptop(dir: &Scratch) -> Config {
+    let mut config = of_production(dir).alone();
+    config.discovery = None;
+    config
+}
+
 fn files(dir: &str) -> Vec<(std::ffi::OsString, Vec<u8>)> {
     let entries = fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry"));
     let mut files: Vec<_> =
@@ -42,14 +49,14 @@ fn one_variable_starts_a_node_whose_ports_are_on_loopback() {
 }
 
 #[test]
-fn the_lines_of_production_run_alone_only_when_asked_and_keep_their_data() {
+fn a_node_that_runs_alone_needs_no_secret_and_keeps_its_data() {
     let dir = Scratch::new();
     assert!(Node::start(of_production(&dir)).is_err(), "there is no secret");
-    let node = Node::start(of_production(&dir).alone()).expect("it starts");
+    let node = Node::start(of_a_laptop(&dir)).expect("it starts");
     node.with_timeout(PATIENCE).set("k", "v").expect("it serves");
     node.end();
 
-    let node = block_on(diskeyval_smol::Node::start(of_production(&dir).alone())).expect("it starts");
+    let node = block_on(diskeyval_smol::Node::start(of_a_laptop(&dir))).expect("it starts");
     assert_eq!(
         block_on(node.with_timeout(PATIENCE).get("k")).expect("it serves").as_deref(),
         Some(&b"v"[..])
@@ -69,7 +76,7 @@ fn the_directory_of_a_cluster_is_refused_and_stays_as_it_is() {
         node.with_timeout(PATIENCE).set("k", "v").expect("it serves");
         node.end();
         let before = files(&dir.file("data"));
-        let error = Node::start(of_production(&dir).alone()).map(drop).expect_err("it has data of a cluster");
+        let error = Node::start(of_a_laptop(&dir)).map(drop).expect_err("it has data of a cluster");
         assert!(error.to_string().contains("runs alone"), "{error}");
         assert!(files(&dir.file("data")) == before, "{id}");
     }
@@ -94,15 +101,7 @@ fn the_command_runs_alone_by_its_option_or_by_a_variable() {
     assert_eq!(node.ends_on(Signal::TERM), Some(0));
 
     let mut command = diskeyval();
-    command.args([
-        "node",
-        "--discover",
-        "127.0.0.1:1",
-        "--secret-file",
-        &dir.file("secret"),
-        "--data",
-        &data,
-    ]);
+    command.args(["node", "--voters", "3", "--secret-file", &dir.file("secret"), "--data", &data]);
     let mut node = common::Node::of(command.args(["--redis", "0.0.0.0:0"]).env("DISKEYVAL_ALONE", "true"));
     node.error("redis 127.0.0.1:");
     common::until("it has its data", || node.ask("get k") == "value v");

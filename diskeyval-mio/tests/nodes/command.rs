@@ -197,7 +197,7 @@ fn a_node_is_given_a_directory_which_is_its_own() {
     fails(&second, 1, [data, "in use", holder.as_str()]);
     node.ends_on(Signal::KILL);
     // Nothing that a killed process leaves keeps the next one away; and options go before the file.
-    let elsewhere = dir.0.join("elsewhere");
+    let elsewhere = dir.0.join("data/a/below");
     let other = elsewhere.to_str().expect("text");
     let more = ["--config", config, "--data", other, "--compact-every", "131072"];
     drop(Node::start(&dir, "a", 0, &[], &more));

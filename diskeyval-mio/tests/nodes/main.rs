@@ -29,6 +29,7 @@ mod own_loop;
 mod problems;
 mod readme;
 mod redis;
+mod refusals;
 mod released;
 #[path = "../../../diskeyval-sim/tests/product/repeats.rs"]
 mod repeats;

@@ -5,14 +5,14 @@ use std::net::SocketAddr;
 
 use diskeyval_proto::internal::without_cluster;
 use diskeyval_proto::{Config, ConfigError};
-use tracing::{info, warn};
+use tracing::info;
 
 use crate::error::StartError;
 use crate::log;
 use crate::net::discovery::stored_id;
 use crate::net::secret::new_secret;
 
-/// The same options serve in production and on a laptop, so those of a cluster are no error here.
+/// The same options serve in production and on a laptop, so these are no error here.
 const IGNORED: &str = "it ignores `listen`, its id, secrets and the rules for remote clients, and all its ports are on loopback";
 
 /// Removes all that leads to a cluster from a configuration, and gives it a secret that nobody else has. May block.
@@ -21,7 +21,6 @@ pub(super) fn isolate(config: &mut Config, local_addr: SocketAddr) -> Result<(),
         let why = "a node that runs alone listens only on loopback: bind the listener to 127.0.0.1";
         return Err(ConfigError::BadAddress { given: local_addr.to_string(), why }.into());
     }
-    let names_a_cluster = config.discovery.is_some() || !config.peers.is_empty();
     *config = without_cluster(config)?.secret(&new_secret()?);
     let node = &config.node_id;
     if let (Some(kept), Some(other)) =
@@ -32,10 +31,6 @@ pub(super) fn isolate(config: &mut Config, local_addr: SocketAddr) -> Result<(),
         );
         return Err(StartError::Directory { path: kept.dir.clone().into(), source: io::Error::other(why) });
     }
-    if names_a_cluster {
-        warn!(target: log::START, %node, "this node runs alone, and shares no data with the configured cluster: use `alone` only for development; {IGNORED}");
-    } else {
-        info!(target: log::START, %node, "this node runs alone, for development; {IGNORED}");
-    }
+    info!(target: log::START, %node, "this node runs alone, for development; {IGNORED}");
     Ok(())
 }

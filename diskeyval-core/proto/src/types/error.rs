@@ -539,6 +539,23 @@ pub enum ConfigError {
     EmptyRedisPassword,
     /// TLS 1.2 is allowed for Redis clients, and the program was built without it.
     NoTls12,
+    /// `alone` is set beside discovery or peers.
+    #[non_exhaustive]
+    AloneInCluster {
+        /// The option that names a cluster, in all its spellings.
+        option: &'static str,
+    },
+    /// The data would not be in the directory that was meant.
+    BadDirectory {
+        /// What is wrong, and what to do.
+        why: String,
+    },
+    /// A rule for a client has `=`, and no prefix after it.
+    #[non_exhaustive]
+    EmptyPrefix {
+        /// Name of the client.
+        name: String,
+    },
 }
 
 impl fmt::Display for ConfigError {
@@ -582,6 +599,16 @@ impl fmt::Display for ConfigError {
             ConfigError::EmptyRedisPassword => {
                 f.write_str("the password for Redis clients is empty: give one, or remove the option `password`")
             }
+            ConfigError::AloneInCluster { option } => write!(
+                f,
+                "`alone` (--alone, DISKEYVAL_ALONE) is set beside {option}, so this node would share no data and no lock with its \
+                 cluster: remove `alone` from flags, variables and file. For development, remove the other option"
+            ),
+            ConfigError::BadDirectory { why } => f.write_str(why),
+            ConfigError::EmptyPrefix { name } => write!(
+                f,
+                "the prefix in `{name}=` is empty, which would allow all keys: is a variable not set? To allow all keys, give `{name}`"
+            ),
             ConfigError::NoTls12 => {
                 f.write_str("this program has no TLS 1.2: build it with the feature `tls12` of diskeyval, or remove the option `tls12`")
             }

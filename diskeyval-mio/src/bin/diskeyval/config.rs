@@ -9,7 +9,7 @@ use std::{env, io};
 
 use diskeyval_host::options::variables::Variables;
 use diskeyval_host::options::{self, Given, Unusable};
-use diskeyval_host::{choose_id, is_off_in_vain, read_pem};
+use diskeyval_host::{check_replaced_directory, choose_id, is_off_in_vain, read_pem};
 use diskeyval_mio::{Config, Discovery, Secret, StartError, StorageFault};
 use diskeyval_proto::internal::ConfigExt;
 
@@ -72,6 +72,9 @@ fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
     }
     let warnings = overridden_settings(&of_file, given, &config);
     config.warnings_mut().extend(warnings);
+    if let Some(kept) = &of_file.persistence {
+        note_replaced_directory("`persistence.dir` of the file", Path::new(&kept.dir), &mut config)?;
+    }
     match file.is_some()
         || config.alone
         || config.discovery.is_some()
@@ -94,9 +97,6 @@ fn overridden_settings(of_file: &Config, given: &[Given], config: &Config) -> Ve
             one.value
         ));
     }
-    if let Some(kept) = &of_file.persistence {
-        warnings.extend(replaced_directory("`persistence.dir` of the file", Path::new(&kept.dir), config));
-    }
     if config.discovery.is_some() && !config.alone && of_file.port == 0 && value_of(given, "listen").is_none()
     {
         if config.port == 0 {
@@ -108,19 +108,22 @@ fn overridden_settings(of_file: &Config, given: &[Given], config: &Config) -> Ve
     warnings
 }
 
-/// Returns a warning if the node does not keep its data in the directory `unused`, which `source` names.
+/// Refuses or warns if the node does not keep its data in the directory `unused`, which `source` names.
 ///
 /// The image and the systemd unit always give `--data`. That has to win, since existing nodes have their data there.
-fn replaced_directory(source: &str, unused: &Path, config: &Config) -> Option<String> {
-    let used = Path::new(&config.persistence.as_ref()?.dir);
+fn note_replaced_directory(source: &str, unused: &Path, config: &mut Config) -> Result<(), Failure> {
+    let Some(used) = config.persistence.as_ref().map(|kept| PathBuf::from(&kept.dir)) else { return Ok(()) };
     let resolved = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path)).ok();
-    (resolved(used) != resolved(unused)).then(|| {
-        format!(
-            "{source} has no effect: the data is in {0}, not in {1}. Mount any volume at {0}, and remove that setting",
-            used.display(),
-            unused.display()
-        )
-    })
+    if resolved(&used) == resolved(unused) {
+        return Ok(());
+    }
+    let remedy = format!("Mount any volume at {}, and remove that setting", used.display());
+    check_replaced_directory(source, unused, &used, &remedy).map_err(Failure::input)?;
+    let (used, unused) = (used.display(), unused.display());
+    config
+        .warnings_mut()
+        .push(format!("{source} has no effect: the data is in {used}, not in {unused}. {remedy}"));
+    Ok(())
 }
 
 /// Combines all sources, and checks the result. A flag overrides a variable, and a variable the file.
@@ -128,9 +131,9 @@ pub(crate) fn assemble(args: &NodeArgs, variables: &Variables) -> Result<Config,
     let given = given(args, variables)?;
     let mut config = combine(args.config.as_deref(), &given)?;
     if let Some(dir) = variables.get("data").and_then(|dir| paths::expand(dir.as_ref()).ok()) {
-        let warning = replaced_directory("DISKEYVAL_DATA", &dir, &config);
-        config.warnings_mut().extend(warning);
+        note_replaced_directory("DISKEYVAL_DATA", &dir, &mut config)?;
     }
+    variables.check_redis_tls(&config).map_err(Failure::input)?;
     // Errors in the options are reported before certificates are read.
     config.validate().map_err(Failure::input)?;
     if config.alone {

@@ -17,7 +17,7 @@ const LOOPBACK: &str = "127.0.0.1";
 impl Config {
     /// Runs this node by itself, for development. `DISKEYVAL_ALONE=true` does the same with `from_env`.
     ///
-    /// The node has the id `alone`, and serves at once. It ignores the options for peers, discovery, secrets, certificates and its
+    /// The node has the id `alone`, and serves at once. It does not start beside discovery or peers. It ignores secrets, certificates and its
     /// own address, so no other node and no remote client can connect. The monitor and the Redis port listen on loopback, at their
     /// configured ports. It refuses the directory of a real cluster, and the nodes of a real cluster refuse its directory.
     /// To take its keys to a cluster, restore a backup of them.
@@ -26,8 +26,9 @@ impl Config {
     /// # use diskeyval_proto as diskeyval_core;
     /// use diskeyval_core::Config;
     ///
-    /// let config = Config::discover("app.internal:8050")?.secret_file("secret").alone();
+    /// let config = Config::new("laptop")?.listen("0.0.0.0", 8050).alone();
     /// assert_eq!(config.validate()?.own_address().host(), "127.0.0.1");
+    /// assert!(Config::discover("app.internal:8050")?.alone().validate().is_err());
     /// # Ok::<(), diskeyval_core::ConfigError>(())
     /// ```
     #[doc(alias = "standalone")]
@@ -40,15 +41,21 @@ impl Config {
 /// Returns the configuration with which a node runs alone. It has no credentials yet.
 ///
 /// # Errors
-/// None for any configuration: the names that it sets are valid.
+/// The configuration names a cluster. Each of its replicas would run alone, and grant the same lock.
 pub fn without_cluster(config: &Config) -> Result<Config, ConfigError> {
+    if config.discovery.is_some() {
+        return Err(ConfigError::AloneInCluster { option: "`discovery` (--discover, DISKEYVAL_DISCOVER)" });
+    }
+    if !config.peers.is_empty() {
+        return Err(ConfigError::AloneInCluster {
+            option: "`peers` (--peer, --join, DISKEYVAL_PEER, DISKEYVAL_JOIN)",
+        });
+    }
     let mut config = Config {
         node_id: NodeId::new(ID)?,
         cluster: CLUSTER.into(),
         advertise: None,
         join: false,
-        peers: Vec::new(),
-        discovery: None,
         tls_from: None,
         tls: None,
         tls_files: None,

@@ -7,14 +7,15 @@ use core::fmt;
 use core::str::FromStr;
 use core::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{Address, Secret, Tls, TlsFiles, default, is_false};
 use crate::types::{ConfigError, NodeId};
 
 /// What a client may do at a node. Without such an entry, it may do nothing.
 ///
-/// The text form is `NAME` or `NAME=PREFIX`.
+/// The text form is `NAME` or `NAME=PREFIX`. An empty prefix is refused there and in JSON, since an unset variable leaves one.
 ///
 /// ```
 /// # use diskeyval_proto as diskeyval_core;
@@ -33,7 +34,7 @@ pub struct ClientAccess {
     /// Name in the certificate of the client, or `*` for every client that has one of the cluster's CA.
     pub name: String,
     /// The client uses only keys that begin with this. Default: all keys.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[serde(default, skip_serializing_if = "String::is_empty", deserialize_with = "given_prefix")]
     pub prefix: String,
     /// The client changes nothing. Default: false.
     #[serde(default, skip_serializing_if = "is_false")]
@@ -78,9 +79,20 @@ impl FromStr for ClientAccess {
     type Err = ConfigError;
 
     fn from_str(given: &str) -> Result<ClientAccess, ConfigError> {
-        let (name, prefix) = given.split_once('=').unwrap_or((given, ""));
-        ClientAccess::to_write(name).map(|access| access.prefix(prefix))
+        let Some((name, prefix)) = given.split_once('=') else { return ClientAccess::to_write(given) };
+        let access = ClientAccess::to_write(name)?;
+        if prefix.is_empty() {
+            Err(ConfigError::EmptyPrefix { name: access.name })
+        } else {
+            Ok(access.prefix(prefix))
+        }
     }
+}
+
+fn given_prefix<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    Some(String::deserialize(deserializer)?).filter(|prefix| !prefix.is_empty()).ok_or_else(|| {
+        D::Error::custom("the prefix is empty, which would allow all keys: is a variable not set? To allow all keys, leave `prefix` out")
+    })
 }
 
 impl fmt::Display for ClientAccess {

@@ -1,4 +1,4 @@
-//! Options that are valid, but probably do not do what was meant. Earlier releases have started with them, so a node only warns.
+//! Options that are valid, but probably do not do what was meant. They lose nothing, so a node only warns.
 
 use alloc::format;
 use alloc::string::String;

@@ -117,7 +117,7 @@ pub fn apply<'g>(config: &mut Config, given: &'g [Given]) -> Vec<(&'g Given, Unu
         NodeOption::all().flat_map(|option| given.iter().filter(|one| one.option.form == option.form));
     let mut unusable: Vec<_> =
         in_order.filter_map(|one| Some((one, one.apply(config, given).err()?))).collect();
-    // A program keeps the options of its cluster when it runs alone.
+    // A program that runs alone keeps the other options of its cluster.
     unusable.retain(|(_, why)| {
         !(config.alone && matches!(why, Unusable::Needs("discover") | Unusable::Excludes(_)))
     });

@@ -25,6 +25,9 @@ pub const OF_THE_COMMAND: [&str; 11] = [
     "instance",
 ];
 
+/// The options that give the Redis port TLS.
+const REDIS_TLS: [&str; 5] = ["redis-tls", "redis-cert", "redis-key", "redis-client-ca", "redis-tls12"];
+
 /// The beginnings of variables that are no options: `lock` sets the first one, and the others belong to the demo and to tests.
 const NO_OPTIONS: [&str; 9] = [
     "LOCK_TOKEN",
@@ -105,6 +108,43 @@ impl Variables {
         };
         self.0.iter().filter_map(warning).collect()
     }
+
+    /// Checks that no variable asks in vain for TLS at the Redis port, which would send passwords and data as plain text.
+    ///
+    /// # Errors
+    /// [`ConfigError::BadVariable`] if the port has no TLS, and a variable is or resembles an option for that.
+    pub fn check_redis_tls(&self, config: &Config) -> Result<(), ConfigError> {
+        if config.redis.as_ref().is_none_or(|redis| redis.tls.is_some()) {
+            return Ok(());
+        }
+        let asks_for_tls = |(name, value): &(&String, &String)| {
+            resembles_redis_tls(&name.to_uppercase())
+                && values::switch(value) != Ok(false)
+                && !is_set_by_others(name, value)
+        };
+        let Some((name, _)) = self.0.iter().find(asks_for_tls) else { return Ok(()) };
+        let options = REDIS_TLS.map(name_of);
+        let why = match options.contains(name) {
+            true => {
+                "the program sets a Redis port without TLS: give that port TLS, or remove the variable".into()
+            }
+            false => format!(
+                "it is no option, so the Redis port would have no TLS: remove it, or correct it to one of {}",
+                options.join(", ")
+            ),
+        };
+        Err(ConfigError::BadVariable { name: name.clone(), why })
+    }
+}
+
+/// Returns `true` for an option for TLS at the Redis port, for one with a slip, and for the names that other programs use.
+fn resembles_redis_tls(name: &str) -> bool {
+    let is_of_tls = |rest: &str| {
+        ["TLS", "SSL", "CERT", "CRT", "KEY_FILE", "KEYFILE"].iter().any(|part| rest.contains(part))
+            || rest.split('_').any(|word| word == "CA")
+    };
+    name.strip_prefix("DISKEYVAL_REDIS").is_some_and(is_of_tls)
+        || REDIS_TLS.iter().any(|option| distance(name, &name_of(option)) <= 2)
 }
 
 /// Returns `true` for [`NO_OPTIONS`], and for what Kubernetes makes of a service whose name begins with `diskeyval`.
@@ -145,7 +185,8 @@ impl Config {
     /// `--secret-file`, and so on. Sizes and times may have units, as `512Mi` and `10s`. Empty variables are ignored, and so are those
     /// that Kubernetes makes of a service called `diskeyval`. The node logs a warning for any other `DISKEYVAL_` variable that has no effect.
     ///
-    /// What the program sets afterwards overrides a variable, and the node logs a warning for that, too.
+    /// What the program sets afterwards overrides a variable, and the node logs a warning for that, too. It does not start if a variable
+    /// without effect would leave the Redis port without TLS, or a new node's data outside the directory that was meant.
     ///
     /// # Errors
     /// [`ConfigError::BadVariable`], which names the variable.

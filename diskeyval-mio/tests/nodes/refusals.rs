@@ -1,0 +1,191 @@
+//! A node refuses to start with options that would lose or leak data, and starts with those that only resemble them.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use diskeyval_mio::{ClientAccess, Config, ConfigError, StartError};
+
+use crate::common::{Mounted, Node, Scratch, diskeyval, until};
+
+/// Returns `diskeyval node` in a directory. Words that begin with `DISKEYVAL_`, in any case, are variables.
+fn command(dir: &Scratch, line: &str) -> Command {
+    let mut command = diskeyval();
+    command.arg("node").current_dir(dir.path());
+    for word in line.split(' ') {
+        match word.split_once('=').filter(|(name, _)| name.to_uppercase().starts_with("DISKEYVAL_")) {
+            Some((name, value)) => command.env(name, value),
+            None => command.arg(word),
+        };
+    }
+    command
+}
+
+/// Returns the paths of all that is below a directory.
+fn tree(dir: PathBuf) -> Vec<PathBuf> {
+    let entries = fs::read_dir(&dir).into_iter().flatten();
+    let mut paths =
+        Vec::from_iter(entries.flat_map(|entry| tree(entry.expect("an entry").path())).chain([dir]));
+    paths.sort();
+    paths
+}
+
+/// Checks that a node ends with 2, has created no file, and has an error with all these parts. Returns that error.
+#[track_caller]
+fn is_refused(dir: &Scratch, line: &str, said: &[&str]) -> String {
+    let before = tree(dir.0.clone());
+    let mut node = Node::of(&mut command(dir, line));
+    let error = node.error("error: ");
+    assert_eq!(node.ended().code(), Some(2), "{line}: {error}");
+    assert!(said.iter().all(|part| error.contains(part)), "{line}: {error}");
+    assert_eq!(tree(dir.0.clone()), before, "{line}");
+    error
+}
+
+/// Checks that a node starts and takes a write. Returns its log.
+#[track_caller]
+fn starts(dir: &Scratch, line: &str) -> String {
+    let mut node = Node::of(&mut command(dir, line));
+    node.set("k", "v");
+    node.quits();
+    node.all_errors().join("\n")
+}
+
+/// Returns the error with which both adapters refuse a configuration.
+#[track_caller]
+fn error_of_programs(config: Config) -> ConfigError {
+    let blocking = diskeyval_mio::Node::start(config.clone()).map(drop);
+    let of_smol = smol::block_on(diskeyval_smol::Node::start(config)).map(drop);
+    match (blocking, of_smol) {
+        (Err(StartError::Config(one)), Err(StartError::Config(other))) if one == other => one,
+        results => panic!("{results:?}"),
+    }
+}
+
+fn alone_with(name: &str, value: &str) -> Config {
+    Config::from_variables([("DISKEYVAL_ALONE", "true"), (name, value)]).expect("valid variables")
+}
+
+#[test]
+fn alone_is_refused_beside_a_cluster() {
+    let dir = Scratch::new();
+    fs::write(dir.file("alone.json"), r#"{"alone": true}"#).expect("a file");
+    for (line, option) in [
+        ("DISKEYVAL_ALONE=true DISKEYVAL_DISCOVER=127.0.0.1:1", "DISKEYVAL_DISCOVER"),
+        ("DISKEYVAL_ALONE=false --config alone.json --discover 127.0.0.1:1", "--discover"),
+        ("--alone --id n1 --peer n2=127.0.0.1:1", "--peer"),
+        ("--alone --id n1 --join n2=127.0.0.1:1", "--join"),
+    ] {
+        is_refused(&dir, &format!("{line} --data data"), &["remove `alone`", "DISKEYVAL_ALONE", option]);
+    }
+    let error = error_of_programs(alone_with("DISKEYVAL_DISCOVER", "127.0.0.1:1").persist(&dir.file("data")));
+    assert!(matches!(error, ConfigError::AloneInCluster { .. }), "{error}");
+    assert!(!dir.0.join("data").exists());
+
+    starts(
+        &dir,
+        "DISKEYVAL_ALONE=true DISKEYVAL_VOTERS=5 DISKEYVAL_ZONE=a DISKEYVAL_SECRET_FILE=none --data data",
+    );
+}
+
+#[test]
+fn a_new_node_does_not_leave_out_a_directory_that_waits_for_it() {
+    let dir = Scratch::new();
+    fs::create_dir(dir.file("volume")).expect("a directory");
+    fs::create_dir_all(dir.file("data/lost+found")).expect("a directory");
+    fs::write(dir.file("node.json"), r#"{"alone": true, "persistence": {"dir": "volume"}}"#).expect("a file");
+    let remedy = "Mount any volume at data";
+    is_refused(&dir, "--config node.json --data data", &["`persistence.dir`", "names volume", remedy]);
+    is_refused(&dir, "--config node.json DISKEYVAL_DATA=data", &["`persistence.dir`", remedy]);
+    is_refused(&dir, "--alone DISKEYVAL_DATA=volume --data data", &["DISKEYVAL_DATA names volume", remedy]);
+    let of_program = || alone_with("DISKEYVAL_DATA", &dir.file("volume")).persist(&dir.file("data"));
+    assert!(error_of_programs(of_program()).to_string().contains("`persist_by_default`"));
+
+    // The systemd unit names a directory below that of the file.
+    assert!(starts(&dir, "--config node.json --data volume/n1").contains("has no effect"));
+    assert!(starts(&dir, "--alone DISKEYVAL_DATA=absent --data data").contains("has no effect"));
+    // Now the node has its data.
+    let mut node = Node::of(&mut command(&dir, "--config node.json --data data"));
+    node.error_with("the data is in data, not in volume");
+    until("it has its data", || node.ask("get k") == "value v");
+    node.quits();
+    diskeyval_mio::Node::start(of_program()).expect("it has its data").end();
+}
+
+#[test]
+fn a_new_node_does_not_leave_out_a_volume_above_its_directory() {
+    let dir = Scratch::new();
+    let Some(_volume) = Mounted::new(dir.file("volume"), "16m") else { return };
+    is_refused(&dir, "--alone DISKEYVAL_DATA=volume/app/n1 --data data", &["names volume/app/n1"]);
+    starts(&dir, "--alone DISKEYVAL_DATA=volume/app/n1 --data volume/n1 --compact-every 64Ki");
+}
+
+#[test]
+fn a_new_directory_has_no_quotation_marks_and_no_tilde() {
+    let dir = Scratch::new();
+    for quoted in ["\"data\"", "'data'"] {
+        let line = format!("--alone DISKEYVAL_DATA={quoted}");
+        is_refused(&dir, &line, &["DISKEYVAL_DATA", "remove the quotation marks"]);
+        // An earlier release may have put the data there.
+        fs::create_dir(dir.file(quoted)).expect("a directory");
+        starts(&dir, &line);
+    }
+    starts(&dir, "--alone --data it's~");
+    // The command expands the tilde, and a program does not.
+    for (path, remedy) in [("~/data", "give the whole path"), ("\"data\"", "remove the quotation marks")] {
+        let error = error_of_programs(alone_with("DISKEYVAL_DATA", path));
+        assert!(matches!(&error, ConfigError::BadDirectory { why } if why.contains(remedy)), "{error}");
+    }
+}
+
+#[test]
+fn a_variable_that_asks_in_vain_for_tls_leaves_no_plain_redis_port() {
+    let dir = Scratch::with_certs(&["redis"]);
+    let plain = "--alone --data data --redis 127.0.0.1:0";
+    for name in ["TSL", "SSL", "TLS_ENABLED", "CERT_FILE", "KEY_FILE", "CLIENTCA", "CA", "tls"] {
+        let name = format!("DISKEYVAL_REDIS_{name}");
+        let error = is_refused(&dir, &format!("{plain} {name}=hidden"), &[&name, "DISKEYVAL_REDIS_TLS,"]);
+        assert!(!error.contains("hidden"), "{error}");
+    }
+    for (name, remedy) in
+        [("DISKEYVAL_REDIS_SSL", "correct it"), ("DISKEYVAL_REDIS_TLS", "give that port TLS")]
+    {
+        let mut config = alone_with(name, "true");
+        config.redis = Some(diskeyval_mio::Redis::listen("127.0.0.1", 0).expect("an address"));
+        let error = error_of_programs(config).to_string();
+        assert!(error.contains(name) && error.contains(remedy), "{error}");
+    }
+
+    let of_platforms =
+        "DISKEYVAL_REDIS_TLS_SERVICE_HOST=10.0.0.1 DISKEYVAL_REDIS_TLS_PORT=tcp://10.0.0.1:6379";
+    let harmless =
+        "DISKEYVAL_REDIS_URL=x DISKEYVAL_REDIS_HOST=x DISKEYVAL_REDIS_SSL=false DISKEYVAL_REDIS_TLS=false";
+    starts(&dir, &format!("{plain} {of_platforms} {harmless}"));
+    starts(&dir, "--alone DISKEYVAL_REDIS_SSL=true");
+    starts(
+        &dir,
+        &format!("{plain} --redis-cert redis.pem --redis-key redis-key.pem DISKEYVAL_REDIS_SSL=true"),
+    );
+}
+
+#[test]
+fn an_empty_prefix_is_refused() {
+    let dir = Scratch::new();
+    for (rule, name) in [
+        ("--allow-client web=", "--allow-client"),
+        ("--allow-reader web=", "--allow-reader"),
+        ("DISKEYVAL_ALLOW_READER=jobs=app/,web=", "DISKEYVAL_ALLOW_READER"),
+    ] {
+        is_refused(&dir, &format!("--alone --data data {rule}"), &[name, "`web=` is empty", "give `web`"]);
+    }
+    let file =
+        |rule: &str| fs::write(dir.file("node.json"), format!(r#"{{"alone": true, "clients": [{rule}]}}"#));
+    file(r#"{"name": "web", "prefix": ""}"#).expect("a file");
+    is_refused(&dir, "--config node.json --data data", &["clients", "leave `prefix` out"]);
+    assert!(matches!("*=".parse::<ClientAccess>(), Err(ConfigError::EmptyPrefix { .. })));
+    let variables = [("DISKEYVAL_ALONE", "true"), ("DISKEYVAL_ALLOW_CLIENT", "web=")];
+    assert!(matches!(Config::from_variables(variables), Err(ConfigError::BadVariable { .. })));
+
+    file(r#"{"name": "web"}, {"name": "jobs", "prefix": "app/"}"#).expect("a file");
+    starts(&dir, "--config node.json --allow-client admin --allow-reader *=public/");
+}
