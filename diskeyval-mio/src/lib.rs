@@ -5,7 +5,7 @@
 //!
 //! fn main() -> Result<(), Box<dyn std::error::Error>> {
 //!     let node = Node::start(Config::from_env()?.persist_by_default("data"))?;
-//!     node.wait_serving(std::time::Duration::from_secs(60))?;
+//!     node.wait_serving(std::time::Duration::MAX)?; // a new cluster waits for `init`
 //!     node.set("greeting", "hello")?; // on the disks of a majority
 //!     println!("{:?}", node.get("greeting")?); // at any replica
 //!     node.end();

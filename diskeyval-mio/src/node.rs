@@ -1,5 +1,6 @@
 //! What only a node can do, not a client.
 
+mod init;
 mod members;
 mod recovery;
 

@@ -86,7 +86,8 @@ impl Cluster {
         let mut command = Command::new(program);
         command.args(["node", "--id", NAMES[which], "--certs", self.dir.path(), "--data", &self.data(which)]);
         command.args(["--listen", &format!("127.0.0.1:{}", self.ports[which])]);
-        command.args(self.more);
+        // Older programs refuse the flag, and only warn of the variable.
+        command.args(self.more).env("DISKEYVAL_BOOTSTRAP", "true");
         command.args(["--allow-client", "web", "--allow-client", "app=app/"]);
         command
     }

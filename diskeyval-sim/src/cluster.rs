@@ -14,6 +14,7 @@ mod faults;
 mod guests;
 mod handovers;
 mod healing;
+mod inits;
 mod load;
 mod members;
 mod node;

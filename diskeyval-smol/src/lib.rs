@@ -6,7 +6,7 @@
 //! #[tokio::main]
 //! async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //!     let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
-//!     node.wait_serving(std::time::Duration::from_secs(60)).await?;
+//!     node.wait_serving(std::time::Duration::MAX).await?; // a new cluster waits for `init`
 //!     node.set("greeting", "hello").await?; // on the disks of a majority
 //!     println!("{:?}", node.get("greeting").await?); // at any replica
 //!     node.end().await;

@@ -64,7 +64,7 @@ fn meet(chance: &mut Unstructured<'_>) -> Result<()> {
 }
 
 fn engine(alone: bool) -> Engine {
-    let mut config = Config::new("n1").expect("a good name");
+    let mut config = Config::new("n1").expect("a good name").bootstrap();
     if !alone {
         for (at, peer) in ["n2", "n3"].into_iter().enumerate() {
             config = config.peer(peer, peer, 1 + u16::try_from(at).unwrap_or(0)).expect("a good name");

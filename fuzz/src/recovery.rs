@@ -57,7 +57,7 @@ fn is_of_another(fault: &StorageFault) -> bool {
 }
 
 fn settings() -> Settings {
-    let mut config = Config::new("node-1").expect("a good name");
+    let mut config = Config::new("node-1").expect("a good name").bootstrap();
     let mut persistence = Persistence::in_dir("data");
     persistence.compact_every = 64 << 10;
     config.persistence = Some(persistence);

@@ -320,7 +320,7 @@ impl Writer<'_, '_, '_> {
             }
             3 => self.service(22..=22),
             4 => self.service(24..=24),
-            5 => self.service(23..=30),
+            5 => self.service(23..=31),
             _ => {
                 self.out.extend([9, 12, 1, 5]);
                 self.fields([Self::cluster, Self::index])
@@ -471,6 +471,7 @@ impl Writer<'_, '_, '_> {
                 self.list(Self::node)?;
                 self.list(Self::observer)
             }
+            31 => self.any_kind(3).map(drop),
             // The others have no fields.
             _ => Ok(()),
         }

@@ -11,6 +11,7 @@ mod for_handle;
 mod health;
 mod help;
 mod history;
+mod init;
 mod kinds;
 pub mod line;
 mod loading;
@@ -45,6 +46,7 @@ pub(crate) use health::Verdict;
 #[cfg(feature = "inspect")]
 pub(crate) use health::health;
 pub use help::{all_commands, describe_command, list_commands, list_in_one_line};
+pub use init::answer_init;
 pub use kinds::{Command, report};
 pub use line::read_command;
 pub(super) use operate::caller_has_left;

@@ -1,19 +1,34 @@
 //! Whether this node may take part in the bootstrap of a cluster, or has to wait for an existing one.
 //!
-//! Bootstrapping, and voting before there is a log, need an answer from every initial member, or a grace
-//! period without one. That period is short if the peer refuses connections, and ten times as long if it
-//! does not respond: it may be suspended or cut off, and belong to a cluster. A node that contacts a member
-//! of an existing cluster waits to be admitted. If the initial members of two nodes differ, both wait until
-//! that is corrected.
+//! Bootstrapping, and voting before there is a log, need an answer from every initial member. A [`Rule`] says what else they need,
+//! and when a member can be left out. A node that contacts a member of an existing cluster waits to be admitted. If the initial
+//! members of two nodes differ, both wait until that is corrected.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::transport::{PeerState, PeerView};
-use crate::types::{Instant, SILENT_GRACE_FACTOR};
+use crate::types::{Instant, SILENT_GRACE_FACTOR, Settings, StorageKind};
+
+/// What a member without permission says.
+const NEEDS_INIT: &str = "this node has found no cluster, and starts none by itself. If there was one, bring its volumes back, or \
+    `restore` a backup. For a new one, run `diskeyval ctl init` once, or call `node.init()`; in a program, `ctl` needs the option \
+    `control`";
+
+/// When the initial members bootstrap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Rule {
+    /// With directories: while an operator permits it, and all members are linked. One that is down may have the data.
+    OnInit,
+    /// In memory: a member that refuses connections has no data, and is left out after the grace period. A silent one may be
+    /// suspended or cut off, and is never left out.
+    UnlessSilent,
+    /// With the option `bootstrap`: a silent member is left out, too, after ten times the grace period.
+    AfterGrace,
+}
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Bootstrap {
@@ -21,6 +36,7 @@ pub(crate) struct Bootstrap {
     since: Instant,
     /// How long to wait for a member that refuses connections.
     grace: Duration,
+    rule: Rule,
 }
 
 /// What the bootstrap waits for.
@@ -30,6 +46,8 @@ pub(crate) enum BootstrapStatus {
     Allowed,
     /// An answer from these members, or the end of their grace period.
     Wait(String),
+    /// The permission of an operator.
+    NeedsInit(String),
     /// These members were started with other initial members or another kind of storage. Someone has to
     /// correct that.
     Disagreement(String),
@@ -38,8 +56,13 @@ pub(crate) enum BootstrapStatus {
 }
 
 impl Bootstrap {
-    pub(crate) fn new(grace: Duration) -> Bootstrap {
-        Bootstrap { since: Instant::ZERO, grace }
+    pub(crate) fn new(settings: &Settings) -> Bootstrap {
+        let rule = match settings.storage {
+            _ if settings.bootstraps => Rule::AfterGrace,
+            StorageKind::Memory => Rule::UnlessSilent,
+            StorageKind::Disk => Rule::OnInit,
+        };
+        Bootstrap { since: Instant::ZERO, grace: settings.founding_grace, rule }
     }
 
     /// Starts the grace period.
@@ -47,11 +70,13 @@ impl Bootstrap {
         self.since = now;
     }
 
-    /// Returns what the bootstrap waits for, given the state of the other initial members.
+    /// Returns what the bootstrap waits for, given the state of the other initial members, and whether `init` is pending at one of
+    /// them or here.
     pub(crate) fn check<'m>(
         &self,
         now: Instant,
         peers: impl Iterator<Item = PeerView<'m>> + Clone,
+        is_permitted: bool,
     ) -> BootstrapStatus {
         let ids_where = |matches: fn(PeerState) -> bool| -> Vec<&str> {
             peers.clone().filter(|peer| matches(peer.state)).map(|peer| peer.id.as_str()).collect()
@@ -75,22 +100,52 @@ impl Bootstrap {
             ));
         }
         let missing: Vec<String> = peers
-            .filter(|peer| now < self.since + self.grace_for(peer.state))
+            .filter(|peer| self.waits_for(peer, now))
             .map(|peer| format!("{} ({})", peer.id, peer.trouble.unwrap_or("not reached yet")))
             .collect();
+        let missing = missing.join(", ");
+        let needs_init = self.rule == Rule::OnInit && !is_permitted;
+        mutate!(needs_init, BootstrapsWithoutInit => false);
+        if needs_init {
+            return BootstrapStatus::NeedsInit(match missing.as_str() {
+                "" => NEEDS_INIT.into(),
+                _ => format!("waiting for {missing}; {NEEDS_INIT}"),
+            });
+        }
         if missing.is_empty() {
             return BootstrapStatus::Allowed;
         }
         if is(Mutant::FoundsWithoutAsking) {
             return BootstrapStatus::Allowed;
         }
-        BootstrapStatus::Wait(format!(
-            "the cluster is not bootstrapped yet; waiting for {}",
-            missing.join(", ")
-        ))
+        let why = match self.rule {
+            Rule::OnInit => ". Any member may have the data of a cluster, so all must run",
+            Rule::UnlessSilent => {
+                ". A silent member may have the data of a cluster, so it must answer, or refuse connections"
+            }
+            Rule::AfterGrace => "",
+        };
+        BootstrapStatus::Wait(format!("the cluster is not bootstrapped yet; waiting for {missing}{why}"))
     }
 
-    /// Returns how long to wait for a peer in this state.
+    /// Returns `true` once the members have had the time to answer.
+    pub(crate) fn has_searched(&self, now: Instant) -> bool {
+        now >= self.since + self.grace
+    }
+
+    /// Returns `true` if the bootstrap cannot do without another answer from this peer.
+    fn waits_for(&self, peer: &PeerView<'_>, now: Instant) -> bool {
+        let is_within_grace = now < self.since + self.grace_for(peer.state);
+        let waits = match self.rule {
+            Rule::OnInit => !peer.linked || peer.state != PeerState::NoCluster,
+            Rule::UnlessSilent => is_within_grace || peer.state == PeerState::Silence,
+            Rule::AfterGrace => is_within_grace,
+        };
+        mutate!(waits, LeavesAbsentMemberOut => is_within_grace);
+        waits
+    }
+
+    /// Returns the grace period of a peer in this state.
     fn grace_for(&self, state: PeerState) -> Duration {
         match state {
             PeerState::NoCluster => Duration::ZERO,

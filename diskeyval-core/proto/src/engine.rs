@@ -39,6 +39,7 @@ use state::State;
 use state::applying::Applying;
 use state::reported::Reported;
 use wiring::committed::Advance;
+use wiring::init::Inits;
 pub use wiring::local_reads::{LocalState, Reader};
 use wiring::recovery::Recovery;
 use wiring::standing::{self, refusal};
@@ -104,6 +105,8 @@ pub struct Engine {
     requests: PendingRequests,
     /// Decides when fixed members may create a cluster.
     bootstrap: Bootstrap,
+    /// The pending calls of `init`.
+    inits: Inits,
     /// Manages the members under discovery, and the handover of this node.
     autopilot: Autopilot,
     /// Follows a member while this replica is no member itself.
@@ -219,8 +222,8 @@ impl Engine {
             .flatten()
             .min();
         }
-        let request =
-            earlier(earlier(self.requests.deadline(), self.admin.deadline()), self.state.deadline());
+        let of_operators = earlier(self.admin.deadline(), self.inits.deadline());
+        let request = earlier(earlier(self.requests.deadline(), of_operators), self.state.deadline());
         if let Phase::Opening(opener) = &self.phase {
             let request = request.map(|at| Deadline { at, why: Timer::Request });
             let disk = opener.opening.deadline().map(|at| Deadline { at, why: Timer::Disk });
@@ -335,7 +338,10 @@ impl Engine {
         match input {
             Input::Ask { ticket, request, budget } => self.ask(ticket.into(), request, budget),
             Input::Listen { changes } => self.reported.listening = changes,
-            Input::Dropped { ticket } => self.requests.dropped(ticket),
+            Input::Dropped { ticket } => {
+                self.requests.dropped(ticket);
+                self.inits.withdraw(ticket.into(), self.now);
+            }
             Input::Memory(usage) => self.on_memory_report(usage),
             Input::MemoryLimit(bytes) => self.on_memory_limit(bytes),
             Input::Volume(bytes) => self.disk.volume = Some(bytes),
@@ -461,6 +467,7 @@ impl Engine {
     /// Runs the steps of a node that still reads its directory. Requests only wait or expire.
     fn finish_while_opening(&mut self) {
         self.state.answer_watches(self.now, &mut self.requests);
+        self.answer_inits();
         self.expire();
         self.take_disk_ops();
     }
@@ -480,6 +487,7 @@ impl Engine {
     /// Runs the steps of a node that serves, hands over or stops.
     #[inline(always)]
     fn finish_while_running(&mut self) {
+        self.check_inits();
         self.check_bootstrap();
         self.finish_recovery_before_election();
         // Timers.
@@ -525,6 +533,7 @@ impl Engine {
         }
         self.state.answer_watches(self.now, &mut self.requests);
         self.answer_admin_requests();
+        self.answer_inits();
         self.expire();
         if let Some(next) = self.reported.unreported_leader(self.leader_and_term()) {
             self.effects.push_back(Effect::Event(self.reported.report_leader(next)));

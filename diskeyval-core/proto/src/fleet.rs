@@ -12,6 +12,7 @@
 mod enumeration;
 pub(crate) mod founding;
 pub(crate) mod handover;
+pub(crate) mod init;
 pub(crate) mod names;
 pub(crate) mod ranking;
 pub(crate) mod replicas;

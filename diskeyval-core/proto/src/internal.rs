@@ -24,11 +24,11 @@ pub use crate::explain::problems::{Problem, ProblemKind, problems, tolerated_fai
 pub use crate::fleet::founding::FORGETS_CLUSTER;
 pub use crate::io::LockEntry;
 use crate::io::{Answer, Request};
+use crate::kv::View;
 pub use crate::kv::{
     BYTES_FOLLOW_BACKUP, BackupSummary, BackupVerifier, JournalPage, JournalScope, Key, Pairs, Step,
     StepKind, Usage, is_lock_key, owned,
 };
-use crate::kv::{Backup, View};
 pub use crate::mutants::Mutant;
 pub use crate::small::{SmallMap, SmallSet, SmallSort};
 pub use crate::store::superblock::node_of_superblock;
@@ -96,10 +96,6 @@ extend!(AnswerExt for Answer {
     fn read_bytes(&self) -> u64 { self.read_bytes() }
 });
 
-extend!(BackupExt for Backup {
-    fn view_at(&self, since_1970: Duration) -> View { self.view_at(since_1970) }
-});
-
 extend!(BatchExt for Batch {
     fn operations(&self) -> Vec<Op> { self.operations().collect() }
     fn linked(self, link: ChainLink) -> Batch { self.with_placeholder(Placeholder::Predecessor(link)) }
@@ -117,6 +113,8 @@ extend!(ConfigExt for Config {
     fn warnings_mut(&mut self) -> &mut Vec<alloc::string::String> { &mut self.warnings }
     fn likely_mistakes(&self) -> Vec<alloc::string::String> { self.likely_mistakes() }
     fn variables(&self) -> &options::variables::Variables { &self.variables }
+    fn set_from_operator(&mut self) { self.is_from_operator = true }
+    fn check_directory(&self) -> Result<(), ConfigError> { self.check_directory() }
 });
 
 extend!(EngineExt for Engine {

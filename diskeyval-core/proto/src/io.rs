@@ -95,6 +95,8 @@ pub enum Input {
     /// settle it, as they settle one that has ended as [`Error::Unknown`].
     ///
     /// Report this in the turn of the next write at the latest. It does nothing if the write has ended.
+    ///
+    /// It also withdraws a [`Request::Init`] or [`Request::InitFrom`] that still waits.
     Dropped {
         /// Id of the request.
         ticket: Ticket,
@@ -104,7 +106,7 @@ pub enum Input {
     /// The bytes that the files of this node can take: their present sizes, and the free space.
     #[doc(hidden)]
     Volume(u64),
-    /// The time since 1970, for the [`Request::Recover`] or [`Request::Restore`] that follows.
+    /// The time since 1970, for the [`Request::Recover`], [`Request::Restore`] or [`Request::InitFrom`] that follows.
     #[doc(hidden)]
     Date(Duration),
     /// The fingerprints of the secrets that this node trusts, for its status.
@@ -265,6 +267,16 @@ pub enum Request {
     /// Where the replicas of the names reach this one. Answered at once by [`Answer::Discovered`].
     #[doc(hidden)]
     OwnAddress(Option<Address>),
+    /// Permits the nodes to start a new, empty cluster, until this request is answered or [dropped](Input::Dropped). Answered by
+    /// [`Answer::Initialized`] once there is a cluster.
+    #[doc(alias = "bootstrap")]
+    Init,
+    /// Works like [`Request::Restore`] at a replica with discovery, once all replicas are known to be empty. Answered by
+    /// [`Answer::Recovered`].
+    InitFrom {
+        /// The backup. The engine does not count the time since its date: see [`Backup::as_of`].
+        backup: Box<Backup>,
+    },
 }
 
 /// What a request needs. A node that no longer has it refuses the request.
@@ -402,7 +414,7 @@ pub enum Answer {
     /// asked has applied it, or is no longer a member. After [`Error::Unknown`], the members may still
     /// change; the same request can be repeated.
     MembersChanged(Result<u64, Error>),
-    /// Report of [`Request::Recover`] or [`Request::Restore`]. After [`Error::Unknown`], the recovery may have happened, or may still
+    /// Report of [`Request::Recover`], [`Request::Restore`] or [`Request::InitFrom`]. After [`Error::Unknown`], the recovery may have happened, or may still
     /// happen.
     Recovered(Result<Recovery, Error>),
     /// Confirmation of [`Request::RenewLinks`]: the node is reconnecting.
@@ -420,6 +432,8 @@ pub enum Answer {
     /// `false` if no lease is spared: the node is stopping already, or no other process could take a lock before it has stopped.
     #[doc(hidden)]
     LeasesSpared(bool),
+    /// Result of [`Request::Init`]: `false` if there was a cluster already. After [`Error::Unknown`], one may still start.
+    Initialized(Result<bool, Error>),
 }
 
 /// What a [`Request::Watch`] has found.

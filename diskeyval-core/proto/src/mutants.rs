@@ -328,6 +328,12 @@ mutants! {
     FoundsWithTooFew, "founds-with-too-few", "A1", "A replica founds a cluster with fewer replicas than there shall be voters.";
     IgnoresRivalFounder, "ignores-rival-founder", "A1", "A replica founds a cluster although one with a lower id probes it.";
     ForgetsMetCluster, "forgets-met-cluster", "A1", "A replica forgets that it has met a cluster when the name lists other addresses.";
+    FoundsWithoutInit, "founds-without-init", "I1", "A replica founds a cluster although no operator asks for one.";
+    BootstrapsWithoutInit, "bootstraps-without-init", "I1", "Fixed members bootstrap although no operator asks for a cluster.";
+    InitOutlivesItsCall, "init-outlives-its-call", "I1", "A node goes on permitting a new cluster after its `init` has ended.";
+    LeavesAbsentMemberOut, "leaves-absent-member-out", "I2", "Fixed members bootstrap after a grace period without one that may have the data.";
+    RestoresUnannounced, "restores-unannounced", "I2", "A replica that starts a cluster from a backup still answers as blank.";
+    RestoresAtOnce, "restores-at-once", "I2", "A replica starts a cluster from a backup before the others know of that.";
     ProbedAddressUnused, "probed-address-unused", "A3", "A member is dialled only at the address that the log has.";
     SilentLearnerStays, "silent-learner-stays", "A3", "A learner that is silent is never removed.";
     AbsentLearnerStays, "absent-learner-stays", "A2", "A learner that has never joined keeps its place while a replica waits.";

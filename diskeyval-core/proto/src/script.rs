@@ -222,6 +222,8 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         ["transfer", node, to] => world.transfer(node, to),
         // Requests a membership change: `reconfigure n1 n2=n2:1`, `add n4`, `promote n4`, `remove n2`.
         ["change", node, what @ ..] => world.change(node, what),
+        // Permits a new cluster. Nodes need that after `option bootstrap 0`.
+        ["init", node] => world.init(node),
         // Recovers a node alone, as a new cluster.
         ["recover", node] => world.recover(node),
         // Renews the certificates.

@@ -54,8 +54,22 @@ impl Scratch {
     }
 }
 
+/// Returns the command, whose nodes start their clusters without `init`.
 pub(crate) fn diskeyval() -> Command {
+    let mut command = with_defaults();
+    command.env("DISKEYVAL_BOOTSTRAP", "true");
+    command
+}
+
+/// Returns the command as an operator has it.
+pub(crate) fn with_defaults() -> Command {
     Command::new(env!("CARGO_BIN_EXE_diskeyval"))
+}
+
+/// Lets a node without `--data` keep its data in memory.
+pub(crate) fn in_memory_by_default(command: &mut Command) -> &mut Command {
+    let is_decided = command.get_args().any(|arg| arg == "--data" || arg == "--temporary");
+    if is_decided { command } else { command.arg("--temporary") }
 }
 
 /// Runs a command that ends by itself.
@@ -96,7 +110,7 @@ impl Node {
         for (peer, port) in peers {
             command.args(["--peer", &format!("{peer}=127.0.0.1:{port}")]);
         }
-        let node = Node::of(command.args(more));
+        let node = Node::of(in_memory_by_default(command.args(more)));
         node.error("ready 127.0.0.1:");
         node
     }

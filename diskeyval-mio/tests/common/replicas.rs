@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::{Node, Scratch, diskeyval, run, until};
+use super::{Node, Scratch, diskeyval, in_memory_by_default, run, until};
 
 /// Returns a directory with a secret.
 pub(crate) fn scratch() -> Scratch {
@@ -26,7 +26,7 @@ pub(crate) fn replica_of(
     command.args(["node", "--discover", &names.join(","), "--listen", &format!("127.0.0.1:{port}")]);
     command.args(["--secret-file", &dir.file("secret"), "--founding-grace-ms", "100"]);
     // A busy machine must not cause elections.
-    Node::of(command.args(["--election-timeout-ms", "1000"]).args(more))
+    Node::of(in_memory_by_default(command.args(["--election-timeout-ms", "1000"]).args(more)))
 }
 
 pub(crate) fn settle(nodes: &mut [Node]) {

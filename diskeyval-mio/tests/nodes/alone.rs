@@ -71,7 +71,9 @@ fn a_node_that_runs_alone_needs_no_secret_and_keeps_its_data() {
 fn the_directory_of_a_cluster_is_refused_and_stays_as_it_is() {
     for id in ["n1", "alone"] {
         let dir = Scratch::new();
-        let node = Node::start(Config::new(id).expect("a name").secret(&secret()).persist(&dir.file("data")));
+        let node = Node::start(
+            Config::new(id).expect("a name").secret(&secret()).bootstrap().persist(&dir.file("data")),
+        );
         let node = node.expect("it starts");
         node.with_timeout(PATIENCE).set("k", "v").expect("it serves");
         node.end();

@@ -17,7 +17,7 @@ fn a_node_in_the_background_of_a_terminal_goes_on() {
     };
     let diskeyval = env!("CARGO_BIN_EXE_diskeyval");
     shell.types(&format!("cd '{}'; alias dkv='{diskeyval}'", dir.path()));
-    shell.types("dkv node --id solo --listen 127.0.0.1:0 --certs . --data data &");
+    shell.types("dkv node --id solo --listen 127.0.0.1:0 --certs . --data data --bootstrap &");
     shell.shows("ready 127.0.0.1:");
     // What is typed is shown, too: this is not what it prints.
     shell.types("echo job'': $!.");
@@ -42,7 +42,7 @@ fn a_node_whose_stdin_cannot_be_read_goes_on() {
         let mut command = Command::new("sh");
         command.args(["-c", &format!("exec \"$0\" \"$@\" {stdin}"), env!("CARGO_BIN_EXE_diskeyval")]);
         command.args(["node", "--id", "solo", "--listen", "127.0.0.1:0"]);
-        command.args(["--certs", dir.path(), "--data", data]);
+        command.args(["--certs", dir.path(), "--data", data, "--bootstrap"]);
         let mut node = Node::of(&mut command);
         node.error("ready 127.0.0.1:");
         if stdin == "</" {

@@ -108,7 +108,7 @@ fn a_node_on_loopback_says_that_its_peers_elsewhere_cannot_reach_it() {
     let dir = Scratch::with_certs(&["n1"]);
     let mut command = alone();
     command.args([env!("CARGO_BIN_EXE_diskeyval"), "node", "--id", "n1", "--certs", dir.path()]);
-    command.args(["--listen", "127.0.1.1:8051", "--peer", "n2=10.77.0.2:8051"]);
+    command.args(["--listen", "127.0.1.1:8051", "--peer", "n2=10.77.0.2:8051", "--temporary"]);
     let mut node = Node::of(&mut command);
     let said = "listens on 127.0.1.1:8051, a loopback address";
     node.error_with(said);
@@ -265,7 +265,7 @@ fn a_crowd_of_clients_keeps_neither_the_node_nor_a_health_check_from_working() {
     command.args(["-c", "ulimit -n 200 && exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_diskeyval")]);
     command.args(["node", "--id", "n1", "--certs", dir.path(), "--data", &format!("{}/data", dir.path())]);
     command.args(["--listen", "127.0.0.1:0", "--redis", "127.0.0.1:0", "--monitor", "127.0.0.1:0"]);
-    let mut node = Node::of(command.args(["--compact-every", "262144"]));
+    let mut node = Node::of(command.args(["--compact-every", "262144", "--bootstrap"]));
     let monitor = node.error("monitor http://").replace("monitor http://", "");
     let redis = node.error("redis ").replace("redis ", "");
     // On macOS, a process begins with a limit of 256 files.
@@ -489,7 +489,7 @@ fn at_a_terminal_there_is_a_prompt_and_the_terminal_is_given_back() {
     let end = || theirs.try_clone().expect("a terminal");
     let found = tcgetattr(&theirs).expect("a terminal").local_modes;
     let mut child = diskeyval()
-        .args(["node", "--id", "solo", "--listen", "127.0.0.1:0", "--certs", dir.path()])
+        .args(["node", "--id", "solo", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--temporary"])
         .env("TERM", "xterm")
         .stdin(end())
         .stdout(end())
@@ -574,7 +574,11 @@ fn wrong_certificates_are_named_with_a_remedy() {
     let other = Scratch::with_certs(&["n1"]);
     let node = |id: &str, dir: &Path, said: &[&str]| {
         let dir = dir.to_str().expect("text");
-        fails(&["node", "--id", id, "--listen", "127.0.0.1:0", "--certs", dir], 2, said.iter().copied());
+        fails(
+            &["node", "--id", id, "--listen", "127.0.0.1:0", "--certs", dir, "--temporary"],
+            2,
+            said.iter().copied(),
+        );
     };
     node("n1", &dir.0.join("nowhere"), &["nowhere/ca.pem", "diskeyval certs --dir"]);
     node("n3", &dir.0, &["n3.pem", "diskeyval certs --dir", "n3"]);
@@ -635,7 +639,7 @@ fn a_key_is_never_shown_wherever_it_was_given_by_mistake() {
         assert!(!errors.contains(&secret[..20]), "{errors}");
         errors
     };
-    let node = ["node", "--id", "n1", "--listen", "127.0.0.1:0"];
+    let node = ["node", "--temporary", "--id", "n1", "--listen", "127.0.0.1:0"];
     refused(&[&node[..], &["--certs", &pem]].concat());
     refused(&["node", "--config", &pem]);
     let file = dir.0.join("node.json");
@@ -646,7 +650,7 @@ fn a_key_is_never_shown_wherever_it_was_given_by_mistake() {
         format!(r#"{{"nodeId": "n1", "tls": {{"cert": "{pem}", "key": "a", "ca": "a"}}}}"#),
     ] {
         fs::write(&file, config).expect("a file");
-        refused(&["node", "--config", file.to_str().expect("text")]);
+        refused(&["node", "--temporary", "--config", file.to_str().expect("text")]);
     }
     fs::write(dir.0.join("n1-key.pem"), on_one_line).expect("a file");
     let errors = refused(&[&node[..], &["--certs", dir.path()]].concat());
@@ -668,7 +672,7 @@ fn an_expired_certificate_is_named_with_a_remedy() {
     for (name, pem) in [("ca.pem", ca_pem), ("n1.pem", pem), ("n1-key.pem", key.serialize_pem())] {
         fs::write(dir.0.join(name), pem).expect("a file");
     }
-    let args = ["node", "--id", "n1", "--listen", "127.0.0.1:0", "--certs", dir.path()];
+    let args = ["node", "--id", "n1", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--temporary"];
     fails(&args, 2, ["n1.pem", "expired", "issue a new one"]);
 
     // And an expired CA issues nothing.

@@ -215,7 +215,8 @@ fn a_node_without_a_directory_has_its_control_socket_elsewhere() {
     let [port] = ports();
     let at = format!("{}/n1.sock", dir.path());
     let listen = format!("127.0.0.1:{port}");
-    let args = ["node", "--id", "n1", "--listen", &listen, "--certs", dir.path(), "--control", &at];
+    let args =
+        ["node", "--id", "n1", "--listen", &listen, "--certs", dir.path(), "--control", &at, "--temporary"];
     let held = UnixListener::bind(&at).expect("it is free");
     fails(&args, 1, ["another process listens there", "a path of its own"]);
     drop(held);

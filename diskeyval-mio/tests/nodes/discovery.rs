@@ -20,7 +20,7 @@ pub(crate) fn replicas<const N: usize>(secret: &str) -> [Config; N] {
     let names = ports.map(|port| format!("127.0.0.1:{port}")).join(",");
     ports.map(|port| {
         let mut config =
-            Config::discover(&names).expect("addresses").listen("127.0.0.1", port).secret(secret);
+            Config::discover(&names).expect("addresses").listen("127.0.0.1", port).secret(secret).bootstrap();
         config.founding_grace = Duration::from_millis(100);
         config.allow("app".parse().expect("a name"))
     })
@@ -226,7 +226,7 @@ fn a_cluster_with_fixed_members_changes_over_to_discovery() {
         let mut config =
             Config::new(&members[nth].0).and_then(|config| config.members(members.clone())).expect("valid");
         config.persistence.clone_from(&discovering[nth].persistence);
-        start(&config.secret(&secret))
+        start(&config.secret(&secret).bootstrap())
     });
     for nth in 0..3 {
         nodes.iter().for_each(|node| set(node, "v"));

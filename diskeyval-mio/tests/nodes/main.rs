@@ -19,6 +19,7 @@ mod exports;
 mod functions;
 mod guarantees;
 mod import_between;
+mod init;
 mod machines;
 mod manual;
 mod mistakes;

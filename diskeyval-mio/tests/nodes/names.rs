@@ -62,8 +62,11 @@ fn replicas_found_a_cluster_at_a_name_with_both_families() {
         let (ports, secret) = (ports::<3>(), secret());
         let names = ports.map(|port| format!("both.test:{port}")).join(",");
         let nodes = ports.map(|port| {
-            let mut config =
-                Config::discover(&names).expect("names").listen("both.test", port).secret(&secret);
+            let mut config = Config::discover(&names)
+                .expect("names")
+                .listen("both.test", port)
+                .secret(&secret)
+                .bootstrap();
             config.founding_grace = Duration::from_millis(100);
             Node::start(config).expect("it starts")
         });

@@ -101,7 +101,7 @@ fn a_fault_of_the_directory_is_reported_to_the_caller() {
         let mut config = Config::new(name).expect("a good name").listen("127.0.0.1", 0);
         let issued = authority.issue_node(&config.node_id).expect("a certificate");
         config = config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem());
-        Node::with_driver(config.persist(&scratch.to_string_lossy())).expect("it starts")
+        Node::with_driver(config.bootstrap().persist(&scratch.to_string_lossy())).expect("it starts")
     };
     let drive = |mut driver: Driver| {
         thread::spawn(move || while driver.turn_within(Duration::from_secs(300)).is_continue() {})

@@ -118,6 +118,7 @@ fn three_replicas_are_replaced_one_by_one() {
         (start(&variables, &working_dir), working_dir)
     };
     let mut replicas = [0, 1, 2].map(container);
+    assert_eq!(ctl(&volume(0), &["init"]), "ok\n");
     let (mut is_replaced, mut last, mut counted) = ([false; 3], 0, 0);
     // Each replica is replaced while it holds the lock.
     loop {

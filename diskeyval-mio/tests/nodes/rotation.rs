@@ -180,7 +180,7 @@ fn a_node_whose_terminal_is_closed_ends() {
     let (mut ours, theirs) = common::terminal::terminal();
     let end = || theirs.try_clone().expect("a terminal");
     let mut command = diskeyval();
-    command.args(["node", "--id", "solo", "--listen", "127.0.0.1:0", "--certs", dir.path()]);
+    command.args(["node", "--id", "solo", "--listen", "127.0.0.1:0", "--certs", dir.path(), "--temporary"]);
     let mut child =
         command.env("TERM", "xterm").stdin(end()).stdout(end()).stderr(end()).spawn().expect("it runs");
     // Only the node holds the other end of the terminal from now on.

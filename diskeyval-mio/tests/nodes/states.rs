@@ -68,6 +68,7 @@ impl Fixture {
                 .iter()
                 .filter(|port| **port != own)
                 .fold(config, peer)
+                .bootstrap()
                 .persist(&self.dir.file(&own.to_string()))
         })
     }

@@ -9,8 +9,8 @@ use std::process::Command;
 use rustix::process::Signal;
 
 use crate::common::redis::{ask, connect};
-use crate::common::replicas::{replica, scratch, settle};
-use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
+use crate::common::replicas::{replica, replica_of, scratch, settle};
+use crate::common::{Node, Scratch, diskeyval, ports, run, text, until, with_defaults};
 use crate::reader::Reader;
 
 /// Opens a section of the runbooks, with a shell at the first replica.
@@ -43,6 +43,7 @@ impl Fleet {
     fn with(more: &'static [&'static str]) -> Fleet {
         let mut fleet = Fleet { nodes: Vec::new(), dir: scratch(), ports: ports(), redis: ports(), more };
         fleet.nodes = (0..3).map(|which| fleet.replica(which)).collect();
+        assert_eq!(fleet.ctl(0, &["init"]), "ok\n");
         settle(&mut fleet.nodes);
         fleet
     }
@@ -65,12 +66,24 @@ impl Fleet {
             "--proposal-timeout-ms",
             "5s",
         ];
-        replica(&self.dir, &self.ports, self.ports[which], &[&options, self.more].concat())
+        replica_of(
+            with_defaults(),
+            &self.dir,
+            &self.ports,
+            self.ports[which],
+            &[&options, self.more].concat(),
+        )
     }
 
     fn lose(&mut self, which: usize) {
         self.nodes[which].ends_on(Signal::KILL);
         fs::remove_dir_all(self.data(which)).expect("a directory");
+    }
+
+    /// Starts all replicas again, with empty directories.
+    fn lose_all(&mut self) {
+        (0..3).for_each(|which| self.lose(which));
+        (0..3).for_each(|which| self.nodes[which] = self.replica(which));
     }
 
     fn runbook(&self, heading: &str) -> Reader {
@@ -182,14 +195,30 @@ fn all_replicas_are_lost() {
     let mut fleet = Fleet::start();
     let settings = fleet.configure(320, "blue");
     fleet.runbook("Take a backup").follow_all();
-    (0..3).for_each(|which| fleet.lose(which));
+    fleet.lose_all();
+    fleet.runbook("Restore a backup").follow_all();
+    settle(&mut fleet.nodes);
+    fleet.has_everywhere(&settings);
 
-    let mut runbook = fleet.runbook("Restore a backup");
+    (0..3).for_each(|which| fleet.lose(which));
+    let mut runbook = fleet.runbook("Restore into a directory");
     runbook.follow();
     (0..3).for_each(|which| fleet.nodes[which] = fleet.replica(which));
     runbook.follow_all();
     settle(&mut fleet.nodes);
     fleet.has_everywhere(&settings);
+}
+
+#[test]
+fn all_replicas_are_lost_without_a_backup() {
+    let mut fleet = Fleet::start();
+    let revision =
+        |fleet: &Fleet| fleet.ctl(0, &["set", "k", "v"])[3..].trim_end().parse::<u64>().expect("a revision");
+    fleet.configure(320, "blue");
+    let before = revision(&fleet);
+    fleet.lose_all();
+    fleet.runbook("All data is lost without a backup").follow_all();
+    assert!(revision(&fleet) > before);
 }
 
 #[test]
@@ -258,6 +287,9 @@ fn volumes_are_mounted_after_the_start() {
     fleet.nodes.clear();
     rename(&fleet, "data", "volume");
     fleet.nodes = (0..3).map(|which| fleet.replica(which)).collect();
+    fleet.nodes[0].error_with("bring its volumes back");
+    // The operator does what the runbook warns of.
+    assert_eq!(fleet.ctl(0, &["init"]), "ok\n");
     settle(&mut fleet.nodes);
     rename(&fleet, "data", "below");
     rename(&fleet, "volume", "data");

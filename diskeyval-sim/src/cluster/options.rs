@@ -119,6 +119,7 @@ pub(super) fn of_replica(
 }
 
 fn complete(mut config: Config, setting: &Setting, variants: &Variants, node: usize) -> Options {
+    config.bootstrap = variants.init().is_none();
     config.election_timeout = setting.election_timeout;
     config.heartbeat = setting.heartbeat;
     config.max_clock_drift = (setting.lease && variants.allows_leases(node)).then_some(DRIFT);

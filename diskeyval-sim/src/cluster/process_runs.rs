@@ -129,6 +129,7 @@ impl World<'_> {
         this.was_torn = power && kept < pending;
         let wiped = matches!(death, Death::Wipe | Death::Loss) || self.setting.memory;
         if wiped {
+            self.conduct.inits.loses_data(node);
             this.disk.wipe();
             this.log = Log::default();
             this.was_member = false;

@@ -99,6 +99,12 @@ impl World<'_> {
 
     /// Returns whether a running node belongs to a cluster of its own.
     pub(crate) fn has_own_cluster(&self, node: usize) -> bool {
+        // All replicas join a cluster from a backup.
+        self.has_leapt(node) && self.variants.init() != Some(true)
+    }
+
+    /// Returns whether a running node belongs to a cluster that was recovered or restored.
+    pub(crate) fn has_leapt(&self, node: usize) -> bool {
         self.vitals(node).is_some_and(|vitals| vitals.last.index.0 >= LEAP)
     }
 

@@ -307,7 +307,8 @@ impl World<'_> {
             other.is_some_and(|other| self.environment_of(other) != Some(own))
         };
         let mut checked = self.conduct.replicas.check_members(members, is_foreign);
-        if !self.fleet.is_founded {
+        // A cluster from a backup begins with one voter.
+        if !self.fleet.is_founded && !self.has_leapt(node) {
             checked = checked.and(self.conduct.replicas.check_founders(members));
         }
         if self.engine(node).is_some_and(Engine::is_leader) {

@@ -226,7 +226,10 @@ impl World<'_> {
         let checked = ask_checkers(&mut self.guests, |checker| checker.turn(&turn));
         let members = this.members.as_ref().filter(|_| !this.forces_new_cluster);
         let conduct = self.conduct.turn(&turn, role == RoleName::Leader, &self.names, members);
-        self.violation = self.violation.take().or(checked.err());
+        let is_watched = before != Some(vitals) && self.variants.init().is_some();
+        let needs_permission = self.variants.discovery.is_some() || !self.setting.memory;
+        let start = if is_watched { self.conduct.inits.turn(&turn, needs_permission) } else { Ok(()) };
+        self.violation = self.violation.take().or(start.err()).or(checked.err());
         self.judge(conduct);
         if before != Some(vitals) {
             self.coverage.count_role(role, vitals.role);

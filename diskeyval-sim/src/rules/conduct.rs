@@ -5,6 +5,7 @@ mod calls;
 mod calm;
 mod connections;
 mod endings;
+mod inits;
 mod intruders;
 mod leaders;
 mod pace;
@@ -25,6 +26,7 @@ use calm::Calm;
 pub(crate) use calm::{MAX_PATIENCE, longest_wait};
 pub(crate) use connections::{Peer, check_close};
 pub(crate) use endings::{Ending, Rest, Surroundings};
+use inits::Inits;
 pub(crate) use intruders::{Intruder, Intruders};
 use leaders::Leaders;
 use pace::Pace;
@@ -51,6 +53,7 @@ pub(crate) struct Conduct {
     pub(crate) stops: Stops,
     pub(crate) intruders: Intruders,
     pub(crate) replicas: Replicas,
+    pub(crate) inits: Inits,
 }
 
 impl Conduct {
@@ -66,6 +69,7 @@ impl Conduct {
             stops: Stops::new(handover + election_timeout * 3 / 2),
             intruders: Intruders::default(),
             replicas: Replicas::default(),
+            inits: Inits::default(),
         }
     }
 

@@ -9,6 +9,7 @@ mod events;
 mod failovers;
 mod fleets;
 mod graces;
+mod init;
 mod mishaps;
 mod names;
 mod pressure;

@@ -22,7 +22,7 @@ pub struct Recorded {
 pub fn record(plan: &Plan) -> (Ran, Vec<Recorded>) {
     let (mut recorders, mut invariants) = (Recorders::default(), invariants(plan));
     let mut watchers = Watchers::new(Vec::new(), None);
-    watchers.checkers.extend((!plan.forgets()).then_some(&mut invariants as _));
+    watchers.checkers.extend(super::run::has_models(plan).then_some(&mut invariants as _));
     watchers.recorders = Some(&mut recorders);
     let ran = run_observed(plan, watchers, false);
     (ran, recorders.finish().map(|(flight, full)| Recorded { flight, full }).collect())

@@ -4,6 +4,7 @@ mod addresses;
 mod catch_up;
 mod expiry;
 mod failover;
+mod init;
 mod leaders;
 mod leases;
 mod mass_expiry;
@@ -95,15 +96,20 @@ pub fn run(plan: &Plan, wanted: Wanted<'_>) -> Ran {
 /// Runs a plan with the standard clients, and ignores violations of these rules.
 pub fn run_without(plan: &Plan, wanted: Wanted<'_>, off: &[&str]) -> Ran {
     let mut invariants = invariants(plan).without(off);
-    // A node that may lose what it has promised keeps no rule, so only panics count. With two clusters, the
-    // history would mix their answers; the checkers distinguish them.
-    let (checkers, history) = match plan.forgets() {
-        true => (Vec::new(), false),
-        false => (vec![&mut invariants as &mut dyn Checker], wanted.history && !plan.parts()),
+    // With two clusters, the history would mix their answers; the checkers distinguish them.
+    let (checkers, history) = match has_models(plan) {
+        true => (vec![&mut invariants as &mut dyn Checker], wanted.history && !plan.parts()),
+        false => (Vec::new(), false),
     };
     let mut ran = run_watched(plan, checkers, Wanted { history, ..wanted });
     ran.violation = ran.violation.filter(|violation| !off.contains(&violation.rule));
     ran
+}
+
+/// Returns `true` if the reference models can follow a plan. A node that may lose what it has promised keeps none of their rules, and
+/// they do not know the keys of a backup.
+pub(crate) fn has_models(plan: &Plan) -> bool {
+    !plan.forgets() && Variants::of(plan).init() != Some(true)
 }
 
 /// Returns the checkers for a plan.
@@ -188,6 +194,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     if let Some(discovery) = world.variants.discovery {
         return super::platform::run(world, discovery);
     }
+    init::begin(world)?;
     loop {
         let hostile = world.setting.hostile;
         world.run(Time(0) + hostile, |_| false)?;
@@ -206,6 +213,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     // Connections that broke without notice have to time out first.
     let reconnected = world.now + RECONNECT;
     world.run(reconnected, |_| false)?;
+    init::repeat(world, &core, &bounds)?;
     let (core, before) = match world.setting.reshape {
         // A node that a Byzantine peer has told of a later term makes the others enter it.
         None => (core.clone(), highest_term(world, &everybody(world))),
@@ -271,7 +279,8 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     failover::a_crashed_leader_is_replaced_at_once(world, &core, &bounds)?;
     // The node that answered last may know of its write before the others do.
     converge(world, &core, &bounds)?;
-    world.finish(&core)
+    world.finish(&core)?;
+    init::lose_volumes(world, &core)
 }
 
 /// Runs the recovery phase of replicas that have mended their cluster. Observers count as members.
@@ -347,6 +356,7 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             | ExtraSetting::Rush { .. }
             | ExtraSetting::Drain { .. }
             | ExtraSetting::Grace { .. }
+            | ExtraSetting::Init { .. }
             | ExtraSetting::Crowd { .. } => {}
         }
     }

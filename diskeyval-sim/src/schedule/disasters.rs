@@ -73,7 +73,7 @@ pub(crate) fn is_disaster(plan: &Plan) -> bool {
         Scenario::Events => {
             return are_disastrous(Events::of(&plan.setting, discovery), discovery.replicas, &harm);
         }
-        Scenario::Founding | Scenario::Partitions | Scenario::LostZones => (false, 1),
+        Scenario::Founding | Scenario::Init | Scenario::Partitions | Scenario::LostZones => (false, 1),
         // Replicas leave one by one, so there are two voters for a moment.
         Scenario::Scaling => (true, 1),
         Scenario::Eviction | Scenario::ScaleDown | Scenario::Mishaps => (true, 0),

@@ -5,6 +5,7 @@
 //! would all find the same errors.
 
 mod budget;
+mod init;
 mod load;
 mod moments;
 pub(crate) mod programs;
@@ -39,6 +40,9 @@ pub(crate) const UNDER_PRESSURE: Range<u64> = WITH_DISCOVERY.end..WITH_DISCOVERY
 /// The seeds of the runs with stops and failovers.
 pub(crate) const WITH_STOPS: Range<u64> = UNDER_PRESSURE.end..UNDER_PRESSURE.end + (1 << 60);
 
+/// The seeds of the runs in which an operator starts the cluster.
+pub(crate) const WITH_INIT: Range<u64> = WITH_STOPS.end..WITH_STOPS.end + (1 << 60);
+
 /// Options that are not drawn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wishes {
@@ -60,6 +64,9 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     let mut choices = Choices::from_seed(seed);
     if UNDER_PRESSURE.contains(&seed) {
         return replicas::draw_pressure(&mut choices, wishes);
+    }
+    if WITH_INIT.contains(&seed) {
+        return init::draw(&mut choices, wishes);
     }
     if WITH_STOPS.contains(&seed) {
         let mut plan = stops::draw(&mut choices, wishes);

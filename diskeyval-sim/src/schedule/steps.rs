@@ -527,6 +527,14 @@ impl Variants {
         set.unwrap_or(0)
     }
 
+    /// Returns whether some calls of `init` have a backup; `None` if the nodes bootstrap by themselves.
+    pub(crate) fn init(&self) -> Option<bool> {
+        self.extras.iter().rev().find_map(|setting| match *setting {
+            ExtraSetting::Init { backups } => Some(backups),
+            _ => None,
+        })
+    }
+
     /// Returns the quota of a node.
     pub(crate) fn quota_of(&self, node: usize) -> Option<usize> {
         self.extras.iter().rev().find_map(|setting| match setting {

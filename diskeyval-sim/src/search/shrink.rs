@@ -2,7 +2,7 @@
 
 mod smaller;
 
-use crate::scenario::run::{Ran, Wanted, invariants, run_watched, run_without};
+use crate::scenario::run::{Ran, Wanted, has_models, invariants, run_watched, run_without};
 use crate::schedule::plan::Plan;
 use crate::trace::observe::{Time, Violation};
 use crate::workload::story::Story;
@@ -24,7 +24,9 @@ pub struct Shrunk {
 pub fn shrink(plan: &Plan, off: &[&str], go_on: &mut dyn FnMut(u64) -> bool) -> Option<Shrunk> {
     let shrunk = shrink_by(plan, &mut |plan| run_without(plan, Wanted::default(), off), go_on)?;
     let (mut rules, mut story) = (invariants(&shrunk.plan).without(off), Story::default());
-    let ran = run_watched(&shrunk.plan, vec![&mut rules, &mut story], Wanted::default());
+    let rules = has_models(&shrunk.plan).then_some(&mut rules as _);
+    let ran =
+        run_watched(&shrunk.plan, rules.into_iter().chain([&mut story as _]).collect(), Wanted::default());
     Some(Shrunk { violation: story.explain(shrunk.violation, Time(0) + ran.simulated, true), ..shrunk })
 }
 

@@ -521,6 +521,8 @@ pub(crate) fn tell(answer: &Answer) -> String {
         | Answer::Backup(Err(error)) => error.to_string(),
         Answer::Backup(Ok(backup)) => format!("a backup of revision {}", backup.revision()),
         Answer::Stopped => "stopped".into(),
+        Answer::Initialized(Ok(is_new)) => if *is_new { "a new cluster" } else { "a cluster exists" }.into(),
+        Answer::Initialized(Err(error)) => error.to_string(),
         _ => "…".into(),
     }
 }

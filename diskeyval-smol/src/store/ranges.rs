@@ -1,6 +1,6 @@
 //! Scans, watches and backups.
 
-use diskeyval_core::{Backup, Error, IntoBytes, KeyRange, Page, Read, Scan, View};
+use diskeyval_core::{Error, IntoBytes, KeyRange, Page, Read, Scan, View};
 use diskeyval_host::Watch;
 
 use super::Store;
@@ -184,26 +184,5 @@ impl<K> Store<K> {
     /// Dropping the future changes nothing.
     pub async fn mirror(&self, prefix: impl IntoBytes) -> Result<Mirror, Error> {
         self.handle.mirror(prefix).await.map(|mirror| Mirror::new(mirror, self))
-    }
-
-    /// Writes the keys of a backup to an empty store, and returns how many it has written. Use it for memory-only clusters, whose
-    /// nodes cannot start from a directory.
-    ///
-    /// A key keeps its time to live, less the time since the [date](Backup::date) of the backup. Keys that have expired are left
-    /// out, and so are keys with a lease, such as locks: their holders belong to the former cluster.
-    ///
-    /// An overloaded cluster slows the load down. It ends the load only if it takes no write for 30 s.
-    ///
-    /// Revisions are new, so **fencing tokens can go back**, and a system that checks them would then reject every holder. Reset the
-    /// highest token there, or give the nodes lasting disks, and use `restore`. The node logs a warning if the revision of the backup
-    /// is above that of the cluster.
-    ///
-    /// # Errors
-    /// [`Refusal::NotEmpty`](crate::Refusal::NotEmpty), or as [`set`](crate::Node::set). Some keys may have been written then: clear the store before you try again.
-    ///
-    /// # Cancellation
-    /// Dropping the future stops the loading. Writes that were sent may still take effect.
-    pub async fn load(&self, backup: &Backup) -> Result<usize, Error> {
-        self.handle.load(backup).await
     }
 }

@@ -94,7 +94,7 @@ async fn leader_and_follower(cluster: &Cluster) -> [&Node; 2] {
     [leader, cluster.nodes().iter().find(|node| node.id() != leader.id()).expect("there are others")]
 }
 
-async fn drop_calls_of_any_store(store: &AnyStore, backup: &diskeyval_smol::Backup) {
+async fn drop_calls_of_any_store(store: &AnyStore) {
     let (typed, moment) = (&store.typed::<u8>(), Duration::from_millis(1));
     let (lease, lock) = (|| store.lease(TTL), || store.lock("l", TTL));
     dropped! { store:
@@ -116,7 +116,6 @@ async fn drop_calls_of_any_store(store: &AnyStore, backup: &diskeyval_smol::Back
         store.update("k", |_| "v");
         store.try_update("k", |_| Ok::<_, Error>(("v", ())));
         store.transaction(|tx| tx.get("k").and(tx.get("n")).map(|_| tx.delete("k")));
-        store.load(backup);
         store.get("k");
         store.get_with("k", Read::Local);
         store.exists("k");
@@ -152,16 +151,12 @@ async fn drop_calls_of_any_store(store: &AnyStore, backup: &diskeyval_smol::Back
 
 #[test]
 fn calls_of_nodes_and_clients_can_be_dropped_anywhere() {
-    let scratch = tempfile::tempdir().expect("a directory");
     block_on(async {
         let cluster = three_nodes().await;
-        let file = path(&scratch, "backup");
-        save_backup(cluster.node(0).backup(Read::Local).await.expect("read"), &file).expect("written");
-        let backup = read_backup(&file).expect("a backup");
         let client = cluster.client().await.expect("a client");
         let nodes = leader_and_follower(&cluster).await.map(|node| AnyStore::from(node.clone()));
         for store in nodes.into_iter().chain([client.into()]) {
-            drop_calls_of_any_store(&store, &backup).await;
+            drop_calls_of_any_store(&store).await;
         }
         cluster.end().await;
     });
@@ -169,8 +164,12 @@ fn calls_of_nodes_and_clients_can_be_dropped_anywhere() {
 
 #[test]
 fn calls_of_operators_can_be_dropped_anywhere() {
+    let scratch = tempfile::tempdir().expect("a directory");
     block_on(async {
         let cluster = three_nodes().await;
+        let file = path(&scratch, "backup");
+        save_backup(cluster.node(0).backup(Read::Local).await.expect("read"), &file).expect("written");
+        let backup = read_backup(&file).expect("a backup");
         let n9 = &NodeId::new("n9").expect("a good name");
         let newcomer = || Member { node: n9.clone(), address: None };
         let voters = || cluster.nodes().iter().map(|node| Member { node: node.id().clone(), address: None });
@@ -178,6 +177,8 @@ fn calls_of_operators_can_be_dropped_anywhere() {
             dropped! { node:
                 node.backup(Read::Linearizable);
                 node.snapshot();
+                node.init();
+                node.init_from(backup.clone());
                 node.status();
                 node.readiness();
                 node.prometheus();

@@ -76,7 +76,7 @@ impl Driver {
     /// those of the cluster that it joins.
     pub(super) fn new(names: &[&str], is_on_disk: bool, joins: bool) -> Driver {
         let own = names.first().expect("a name");
-        let mut config = Config::new(own).expect("a good name").listen("own", 1);
+        let mut config = Config::new(own).expect("a good name").listen("own", 1).bootstrap();
         for (port, peer) in (1..).zip(&names[1..]) {
             config = config.peer(peer, "host", port).expect("a good name");
         }

@@ -14,6 +14,7 @@ pub enum CallerCommand {
     ImportBetween { file: String, after: u64, until: u64, is_dry_run: bool },
     Backup { file: String },
     Record { file: String },
+    InitFrom { file: String },
 }
 
 pub(super) fn import_between(given: &Arguments) -> CallerCommand {

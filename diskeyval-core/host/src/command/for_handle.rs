@@ -1,18 +1,19 @@
 //! Carries out commands at a handle. They come from threads that may block.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
-    BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
-    Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics,
+    NodeId, Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
 };
 
 use super::expiry::COMMAND_GRACE;
 use super::operate::{Held, Operate, caller_has_left, not_for_clients};
-use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, Pending, shut_down, wait};
+use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, shut_down, wait};
 use crate::net::renewal::RenewalError;
 use crate::sync::lock;
 
@@ -44,7 +45,12 @@ impl Handle {
     }
 
     /// Waits for an answer, unless the caller of the command leaves first.
-    fn wait_while(&self, mut answer: Pending<u64>, is_caller_waiting: Awaited<'_>) -> Result<u64, Error> {
+    fn wait_while<T>(
+        &self,
+        answer: impl Future<Output = Result<T, Error>>,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<T, Error> {
+        let mut answer = pin!(answer);
         loop {
             match wait(self.within(CALLER_POLL_INTERVAL, &mut answer)) {
                 Some(answer) => return answer,
@@ -193,6 +199,21 @@ impl<N: AsRef<Handle>> Operate for N {
     ) -> Result<u64, Error> {
         let handle = self.as_ref().require_node()?;
         handle.wait_while(handle.with_timeout(timeout).change(change), is_caller_waiting)
+    }
+
+    fn init(&self, timeout: Duration, is_caller_waiting: Awaited<'_>) -> Result<bool, Error> {
+        let handle = self.as_ref().require_node()?;
+        handle.wait_while(handle.with_timeout(timeout).init(), is_caller_waiting)
+    }
+
+    fn init_from(
+        &self,
+        backup: Backup,
+        timeout: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<u64, Error> {
+        let handle = self.as_ref().require_node()?;
+        Ok(handle.wait_while(handle.with_timeout(timeout).init_from(backup), is_caller_waiting)?.revision)
     }
 
     fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error> {

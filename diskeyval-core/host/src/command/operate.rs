@@ -5,8 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
-    BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
-    Outcome, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics,
+    NodeId, Outcome, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned, View, Watched,
 };
 use serde::Serialize;
 
@@ -125,6 +125,21 @@ pub trait Operate {
     ) -> Result<u64, Error> {
         let _ = is_caller_waiting;
         self.submit_change(change, timeout)
+    }
+    /// The permission ends if the caller leaves.
+    fn init(&self, timeout: Duration, is_caller_waiting: Awaited<'_>) -> Result<bool, Error> {
+        let _ = (timeout, is_caller_waiting);
+        Err(Refusal::NotYet { why: "this program has no `init`".to_owned() }.into())
+    }
+    /// Returns the first revision of the new cluster.
+    fn init_from(
+        &self,
+        backup: Backup,
+        timeout: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<u64, Error> {
+        let _ = (backup, timeout, is_caller_waiting);
+        Err(Refusal::NotYet { why: "this program has no `init`".to_owned() }.into())
     }
     /// Returns the first revision of the new cluster.
     fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error>;

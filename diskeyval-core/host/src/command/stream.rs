@@ -49,6 +49,7 @@ impl<'n> Stream<'n> {
             }),
             CallerCommand::GetRaw { .. }
             | CallerCommand::SetFile { .. }
+            | CallerCommand::InitFrom { .. }
             | CallerCommand::Import { .. }
             | CallerCommand::ImportBetween { .. } => {
                 Ok(Stream::of_line(error_reply("this command has no long answer")))

@@ -6,7 +6,7 @@ use super::row::Access::{self, AnyReads, AnyWrites, OperatorReads, OperatorWrite
 use super::row::Group::{self, Keys, Locks, Members, Moving, Node, Prefixes};
 use super::row::{Action, Row};
 use super::syntax::QUOTED;
-use super::{CallerCommand, Command, batch, for_callers, help, history, kinds, reports, undo, usage};
+use super::{CallerCommand, Command, batch, for_callers, help, history, init, kinds, reports, undo, usage};
 
 const fn row(
     form: &'static str,
@@ -140,6 +140,14 @@ pub(super) static TABLE: &[Row] = &[
         .notes("name every voter that the cluster shall have"),
     row("address ID=HOST:PORT", Members, OperatorWrites, "ID is dialled there", "ok REVISION",
         Action::Request(request::change)),
+    row("init", Node, OperatorWrites, "starts a new, empty cluster; once, at any node", "ok | exists",
+        Action::Run(init::init))
+        .notes("it waits up to 60 s for the other nodes, or for --timeout-ms; after a loss of all data, fencing tokens would begin \
+            anew, so start from a backup then"),
+    row("init FILE", Moving, OperatorWrites, "starts a new cluster from a backup (-: stdin)", "ok REVISION",
+        Action::Caller(|given| CallerCommand::InitFrom { file: given.file(0) }))
+        .notes("this is for replicas with discovery that have lost all data, and keeps fencing tokens rising; fixed members use \
+            `diskeyval restore`"),
     row("recover --accept-data-loss", Moving, OperatorWrites, "forces a new cluster, if a majority is lost for good", "ok REVISION",
         Action::Request(|_| Ok(Request::Recover)))
         .notes("writes that only the lost nodes have are gone then"),

@@ -54,6 +54,7 @@ impl DevCluster {
             listeners.iter().map(|l| l.local_addr().map(|a| a.port())).collect::<io::Result<_>>()?;
         let config = |own: usize| {
             let mut config = Config::new(&name(own))?
+                .bootstrap()
                 .listen("127.0.0.1", ports[own])
                 .allow(ClientAccess::to_write(CLIENT)?);
             for (other, port) in ports.iter().enumerate().filter(|(other, _)| *other != own) {

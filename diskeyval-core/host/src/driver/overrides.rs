@@ -28,8 +28,6 @@ pub fn is_off_in_vain(option: &Given, config: &Config) -> bool {
         _ if !is_off => false,
         // Applying this switch also changes the id.
         "alone" => config.alone,
-        // A node that runs alone takes this switch without discovery, and so without a change.
-        "temporary" if config.discovery.is_none() => false,
         _ => is_applied(&Given { value: "true".into(), ..option.clone() }, config),
     }
 }

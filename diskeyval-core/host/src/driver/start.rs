@@ -130,6 +130,7 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
             .warnings_mut()
             .push(format!("{name} has no effect, since the program sets another value: {remedy}"));
     }
+    config.check_directory()?;
     if config.alone {
         super::alone::isolate(config, local_addr)?;
     }

@@ -343,7 +343,7 @@ impl<R: Requester> Turns<R> {
                 InboxMessage::Request { request, budget, mut reply } => {
                     if matches!(request, Request::Stop | Request::Leave) {
                         self.stop_by.get_or_insert(now + self.stop_timeout);
-                    } else if matches!(request, Request::Recover) {
+                    } else if matches!(request, Request::Recover | Request::InitFrom { .. }) {
                         feed(Input::Date(self.time.date_of(now)));
                     } else if matches!(request, Request::Discovered { .. }) {
                         self.resolver = None;
@@ -352,8 +352,10 @@ impl<R: Requester> Turns<R> {
                     if has_effect {
                         reply.doubtful();
                     }
-                    let is_dropped = matches!(request, Request::Write(_) | Request::Batch(_))
-                        && reply.report_drop(self.tickets.next(), &self.dropped_writes);
+                    let is_dropped = matches!(
+                        request,
+                        Request::Write(_) | Request::Batch(_) | Request::Init | Request::InitFrom { .. }
+                    ) && reply.report_drop(self.tickets.next(), &self.dropped_writes);
                     let begun = if reply.is_measured() {
                         request.begin(first_request_at.unwrap_or(now))
                     } else {

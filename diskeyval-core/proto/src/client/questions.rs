@@ -354,6 +354,8 @@ impl Questions {
             | Request::View
             | Request::Backup { .. }
             | Request::Restore { .. }
+            | Request::Init
+            | Request::InitFrom { .. }
             | Request::Snapshot
             | Request::TransferLeadership { .. }
             | Request::ChangeMembers { .. }

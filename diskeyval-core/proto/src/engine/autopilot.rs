@@ -32,6 +32,7 @@ use crate::types::{
 };
 pub use ending::HANDOVER_LIMIT;
 use members::{Observations, Outlook};
+pub(super) use obstacles::KNEW_A_CLUSTER;
 
 /// Probe intervals for which a replica relies on a member that it has found, or on a founder that has probed
 /// it.
@@ -143,7 +144,7 @@ impl Autopilot {
     }
 
     /// Collects the facts that decide whether this replica founds a cluster.
-    fn founding<'n>(&self, node: Facts<'n>) -> Option<Founding<'n>> {
+    pub(super) fn founding<'n>(&self, node: Facts<'n>) -> Option<Founding<'n>> {
         Some(Founding {
             id: &node.own.id,
             own: node.transport.own_probe(),
@@ -237,7 +238,8 @@ impl Autopilot {
             && (replicas.met.is_some() || node.raft.is_bootstrapped());
         let must_find_cluster =
             is_outside && (member.is_some() || !self.may_forget_cluster(node.facts(), observer));
-        let pace = if self.looks_for_successor(node.facts()) {
+        let is_starting_cluster = replicas.init.is_pending && replicas.met.is_none();
+        let pace = if self.looks_for_successor(node.facts()) || is_starting_cluster {
             Pace::All
         } else if node.raft.has_living_leader() || (is_outside && has_just_found) {
             Pace::Calm

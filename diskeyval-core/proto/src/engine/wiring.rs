@@ -7,6 +7,7 @@
 //! | `committed` | applying committed entries |
 //! | `deliveries` | events of the transport |
 //! | `disk_operations` | the exchange of disk operations with the driver |
+//! | `init` | the operator's permission to start a cluster |
 //! | `inspect` | access for the simulator |
 //! | `lifecycle` | start, stop and halt |
 //! | `local_reads` | reads that need no turn of the engine |
@@ -24,6 +25,7 @@ mod client_admission;
 pub(super) mod committed;
 mod deliveries;
 mod disk_operations;
+pub(super) mod init;
 #[cfg(any(test, feature = "inspect"))]
 mod inspect;
 mod lifecycle;

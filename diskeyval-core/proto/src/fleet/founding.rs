@@ -11,8 +11,13 @@
 //! 3. These are at least as many ids as the cluster shall have voters.
 //! 4. Its id is the lowest of them, and of all that have probed it.
 //!
+//! It also needs the option `bootstrap`, or a pending `init` at any of these replicas (`init.rs`).
+//!
 //! Of two nodes that would found, one has probed the other. Either the probed node was no longer blank, or the higher
 //! id has yielded.
+//!
+//! A replica with a backup founds whatever its id. In place of the fourth condition, it has not been blank itself throughout the
+//! grace period, which has stopped all others.
 
 #[cfg(test)]
 mod tests;
@@ -22,6 +27,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::init::{Intent, NEEDS_INIT};
 use super::replicas::{Probe, Replica, ReplicaState, Replicas};
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
@@ -71,6 +77,77 @@ pub(crate) struct Founding<'f> {
 impl Founding<'_> {
     /// Returns the first voters, or what keeps this node from founding.
     pub(crate) fn check(&self) -> Result<Vec<Seat>, String> {
+        let found = self.enough_blank_replicas()?;
+        if let Some(lowest) = found.keys().next().filter(|lowest| **lowest != self.id) {
+            return Err(format!("{lowest} has the lowest id, and is going to found the cluster"));
+        }
+        if self.own.state != ReplicaState::Blank {
+            return Err("another replica is founding the cluster".into());
+        }
+        if !self.is_permitted() {
+            return Err("this node founds the cluster once every replica has answered again".into());
+        }
+        self.check_grace()?;
+        let seat = |(id, (address, replica)): (&NodeId, (&Address, &Replica))| Seat {
+            id: id.clone(),
+            bound: Some(replica.probe.incarnation),
+            address: Some(address.clone()),
+        };
+        Ok(found.into_iter().take(self.voters).map(seat).collect())
+    }
+
+    /// Returns what keeps this node from founding a cluster from its backup.
+    pub(crate) fn check_restore(&self) -> Result<(), String> {
+        self.enough_blank_replicas()?;
+        self.check_grace()
+    }
+
+    /// Returns `true` if there are enough replicas, and each has answered as blank since this time.
+    pub(crate) fn are_all_blank_since(&self, since: Instant) -> bool {
+        self.enough_blank_replicas().is_ok()
+            && self.replicas.answered().all(|(_, replica)| replica.probed_at >= since)
+    }
+
+    /// Returns the lowest id of the other replicas that have said since this time that they found from a backup.
+    pub(crate) fn restorer_since(&self, since: Instant) -> Option<&NodeId> {
+        let restorers = self.others_with(Intent::Restore).filter(|replica| replica.probed_at >= since);
+        restorers.map(|replica| &replica.id).min()
+    }
+
+    /// Says what this node waits for.
+    pub(crate) fn obstacle(&self) -> String {
+        let init = self.replicas.init;
+        if !init.is_pending && !self.is_permitted() && self.replicas.has_searched() {
+            return self
+                .enough_blank_replicas()
+                .map_or_else(|why| format!("{why}; {NEEDS_INIT}"), |_| NEEDS_INIT.into());
+        }
+        let why =
+            if init.intent == Intent::Restore { self.check_restore().err() } else { self.check().err() };
+        why.unwrap_or_else(|| "it founds now".into())
+    }
+
+    fn is_permitted(&self) -> bool {
+        let init = self.replicas.init;
+        let is_permitted = !init.is_needed
+            || init.intent == Intent::Bootstrap
+            || self.others_with(Intent::Bootstrap).next().is_some();
+        mutate!(is_permitted, FoundsWithoutInit => true);
+        is_permitted
+    }
+
+    /// Returns the other replicas whose fresh answers have this intent.
+    fn others_with(&self, intent: Intent) -> impl Iterator<Item = &Replica> {
+        self.replicas.answered().map(|(_, replica)| replica).filter(move |replica| {
+            replica.introduction.intent == intent
+                && replica.probe.boot != self.own.boot
+                && replica.probe.cluster_name == self.own.cluster_name
+                && self.replicas.is_fresh(replica, self.now)
+        })
+    }
+
+    /// Checks the first three conditions as they are now, and returns the replicas.
+    fn enough_blank_replicas(&self) -> Result<SmallMap<&NodeId, (&Address, &Replica)>, String> {
         let found = self.blank_replicas()?;
         if !self.has_reached_itself() {
             return Err("the name does not list this replica: it must list every replica, also those that are not ready, \
@@ -87,12 +164,11 @@ impl Founding<'_> {
                 found.len()
             ));
         }
-        if let Some(lowest) = found.keys().next().filter(|lowest| **lowest != self.id) {
-            return Err(format!("{lowest} has the lowest id, and is going to found the cluster"));
-        }
-        if self.own.state != ReplicaState::Blank {
-            return Err("another replica is founding the cluster".into());
-        }
+        Ok(found)
+    }
+
+    /// Checks that nothing has changed throughout the grace period.
+    fn check_grace(&self) -> Result<(), String> {
         let replicas = self.replicas.answered().map(|(_, replica)| replica);
         let since =
             replicas.clone().map(|replica| replica.since).fold(self.replicas.disturbed_at, Instant::max);
@@ -108,12 +184,7 @@ impl Founding<'_> {
                 "this node founds the cluster once the replicas have stayed the same for {grace} s"
             ));
         }
-        let seat = |(id, (address, replica)): (&NodeId, (&Address, &Replica))| Seat {
-            id: id.clone(),
-            bound: Some(replica.probe.incarnation),
-            address: Some(address.clone()),
-        };
-        Ok(found.into_iter().take(self.voters).map(seat).collect())
+        Ok(())
     }
 
     /// Returns `true` if an address has answered as this process.
@@ -149,10 +220,12 @@ impl Founding<'_> {
             if let Some(why) = mismatch(address, replica, &self.own) {
                 return Err(why);
             }
-            if replica.probe.state != ReplicaState::Blank {
+            let is_own_restore =
+                replica.probe.boot == self.own.boot && self.replicas.init.intent == Intent::Restore;
+            if replica.probe.state != ReplicaState::Blank && !is_own_restore {
                 return Err(format!(
                     "{} at {address} is not blank: it takes part in a founding, waits for a cluster that it has met, or is set to \
-                    `join`",
+                    `join` (--no-founding)",
                     replica.id
                 ));
             }

@@ -14,6 +14,7 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::init::{InitState, Intent};
 use super::names::Names;
 use crate::bounded::bounded;
 use crate::mutants::{Mutant, is};
@@ -68,6 +69,9 @@ pub(crate) struct Introduction {
     /// It follows in a frame of its own, since protocol version 6.
     #[serde(skip)]
     pub(crate) placement: Option<Placement>,
+    /// In the answer to a probe, it follows the placement unless it is `Nothing`, since protocol version 7.
+    #[serde(skip)]
+    pub(crate) intent: Intent,
 }
 
 /// Where the data of a replica is.
@@ -213,6 +217,7 @@ pub(crate) struct Replicas {
     pub(crate) without_cluster_since: Option<Instant>,
     /// This node has no genesis, and is neither reset nor set to join.
     pub(crate) may_found: bool,
+    pub(crate) init: InitState,
     pub(crate) names: Names,
     /// What this node says about its data.
     pub(crate) placement: Placement,
@@ -248,6 +253,7 @@ impl Replicas {
             met: None,
             without_cluster_since: None,
             may_found: false,
+            init: InitState::default(),
             names: Names::default(),
             placement: Placement::default(),
             members: Vec::new(),
@@ -377,7 +383,12 @@ impl Replicas {
 
     pub(crate) fn introduction(&self, now: Instant) -> Introduction {
         let uptime = millis(now.since(self.started_at.unwrap_or(now)));
-        Introduction { zone: self.zone.clone(), uptime, placement: Some(self.placement.clone()) }
+        Introduction {
+            zone: self.zone.clone(),
+            uptime,
+            placement: Some(self.placement.clone()),
+            intent: self.init.intent,
+        }
     }
 
     /// Returns what this node adds to a probe. If not all addresses fit, each probe has others.
@@ -415,6 +426,11 @@ impl Replicas {
         let is_fresh =
             move |target: &Target| target.answer.as_ref().is_ok_and(|replica| self.is_fresh(replica, now));
         self.targets.iter().filter(move |(_, target)| !is_fresh(target)).map(|(address, _)| address)
+    }
+
+    /// Returns `true` once the name was resolved, and each address probed.
+    pub(crate) fn has_searched(&self) -> bool {
+        self.is_resolved && self.targets.values().all(|target| target.ended_at.is_some())
     }
 
     /// Returns the time between two probes of an address.

@@ -5,6 +5,7 @@ use core::fmt::{Formatter, Result, Write};
 use bytes::Bytes;
 
 use super::{Said, What};
+use crate::fleet::init::Intent;
 use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::text::needs_escape;
 use crate::transport::{Frame, Hello, Service};
@@ -132,6 +133,9 @@ fn service(f: &mut impl Write, service: &Service, payload: &Bytes) -> Result {
         Service::Ending { leaves: false } => f.write_str("I am ending"),
         Service::Program { uses_lease_reads: true, .. } => f.write_str("I use lease reads"),
         Service::Program { uses_lease_reads: false, .. } => f.write_str("I use no lease reads"),
+        Service::Init(Intent::Nothing) => f.write_str("init has ended"),
+        Service::Init(Intent::Bootstrap) => f.write_str("init"),
+        Service::Init(Intent::Restore) => f.write_str("init from a backup"),
         Service::Roster(roster) => write!(f, "I serve {} observers", roster.observers.len()),
         Service::HostName(name) => write!(f, "my host is {name}"),
         Service::Introduction(said) => write!(f, "my zone is {}", said.zone.as_deref().unwrap_or("unknown")),

@@ -78,6 +78,8 @@ impl Request {
             | Request::Scan { .. }
             | Request::Backup { .. }
             | Request::Restore { .. }
+            | Request::Init
+            | Request::InitFrom { .. }
             | Request::Watch { .. }
             | Request::Journal(_)
             | Request::LookUp(..)
@@ -102,6 +104,8 @@ impl Request {
             | Request::ChangeMembers { .. }
             | Request::Recover
             | Request::Restore { .. }
+            | Request::Init
+            | Request::InitFrom { .. }
             | Request::Snapshot => true,
             Request::Get { .. }
             | Request::View
@@ -142,7 +146,10 @@ impl Request {
             Request::Snapshot | Request::Status => Answer::Snapshot(Err(why)),
             Request::TransferLeadership { .. } => Answer::Transferred(Err(why)),
             Request::ChangeMembers { .. } => Answer::MembersChanged(Err(why)),
-            Request::Recover | Request::Restore { .. } => Answer::Recovered(Err(why)),
+            Request::Recover | Request::Restore { .. } | Request::InitFrom { .. } => {
+                Answer::Recovered(Err(why))
+            }
+            Request::Init => Answer::Initialized(Err(why)),
             // There are no links any more that use the former certificates.
             Request::RenewLinks => Answer::LinksRenewed,
             Request::Stop | Request::Leave => Answer::Stopped,

@@ -114,7 +114,9 @@ pub struct Backup {
 impl Backup {
     /// Returns all keys of the backup, with the times to live that they had at its date.
     pub fn view(&self) -> View {
-        self.view_at(Duration::ZERO)
+        self.snapshot
+            .machine
+            .view_at(self.date.map_or(0, |date| date.time).max(self.snapshot.machine.expiries().time()))
     }
 
     /// Returns when the backup was made, as the time since 1970 (UTC). Backups of 0.1.2 and earlier have no date.
@@ -127,7 +129,7 @@ impl Backup {
     ///
     /// A time before the date counts as the date. A backup without a date is returned unchanged.
     ///
-    /// `restore` and `load` of the adapters count the time themselves. A driver of your own calls this before
+    /// `restore` and `init_from` of the adapters count the time themselves. A driver of your own calls this before
     /// [`Request::Restore`](crate::Request::Restore).
     #[must_use]
     pub fn as_of(mut self, since_1970: Duration) -> Backup {
@@ -153,13 +155,6 @@ impl Backup {
     /// Returns the position of the backup in the updates of its cluster.
     pub fn position(&self) -> Position {
         Position::new(Some(self.cluster()), self.revision())
-    }
-
-    /// Returns all keys, with the times to live that they have at a time of day. That of an expired key is zero.
-    pub(crate) fn view_at(&self, since_1970: Duration) -> View {
-        let machine = &self.snapshot.machine;
-        let time = self.date.map_or(0, |date| date.time_at(millis(since_1970)));
-        machine.view_at(time.max(machine.expiries().time()))
     }
 
     pub(crate) fn into_snapshot(self) -> Snapshot {

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::digest::Digest;
 use crate::identity::Identity;
 use crate::io::{DiskDone, DiskError, Input, LockEntry, Origin, Read, Request};
-use crate::kv::{BackupReader, BackupStream, JournalScope, Scan};
+use crate::kv::{Backup, BackupReader, BackupStream, JournalScope, Scan};
 use crate::types::{
     Address, Batch, BatchParts, ChainLink, ClientAccess, CloseReason, ClusterId, Command, ConnId, DialError,
     DialId, KeyRange, Limits, MemberChange, NodeId, OpId, Placeholder, Position, Settings, StorageKind,
@@ -93,6 +93,19 @@ pub(super) enum RecordedRequest<'i> {
     /// Since version 4.
     SpareLeases(Vec<u64>),
     OwnAddress(Option<Address>),
+    /// Since version 7.
+    Init,
+    InitFrom(Vec<Bytes>),
+}
+
+fn chunks_of(backup: &Backup) -> Vec<Bytes> {
+    BackupStream::new(backup.clone().into_snapshot()).flatten().collect()
+}
+
+fn backup_of(chunks: &[Bytes]) -> Option<Box<Backup>> {
+    let mut reader = BackupReader::default();
+    chunks.iter().try_for_each(|chunk| reader.push(chunk)).ok()?;
+    reader.finish().ok().map(Box::new)
 }
 
 fn write_batch<S: Serializer>(batch: &Batch, serializer: S) -> Result<S::Ok, S::Error> {
@@ -174,10 +187,9 @@ impl<'i> RecordedRequest<'i> {
                 RecordedRequest::Scan(Cow::Borrowed(&scan.range), scan.limit, flags, *read)
             }
             Request::Backup { read } => RecordedRequest::Backup(*read),
-            Request::Restore { backup, above } => RecordedRequest::Restore(
-                BackupStream::new(backup.clone().into_snapshot()).flatten().collect(),
-                *above,
-            ),
+            Request::Restore { backup, above } => RecordedRequest::Restore(chunks_of(backup), *above),
+            Request::Init => RecordedRequest::Init,
+            Request::InitFrom { backup } => RecordedRequest::InitFrom(chunks_of(backup)),
             Request::Watch { range, after, with_keys } => {
                 RecordedRequest::Watch(Cow::Borrowed(range), after.parts(), *with_keys)
             }
@@ -222,10 +234,10 @@ impl<'i> RecordedRequest<'i> {
             }
             RecordedRequest::Backup(read) => Request::Backup { read },
             RecordedRequest::Restore(chunks, above) => {
-                let mut reader = BackupReader::default();
-                chunks.iter().try_for_each(|chunk| reader.push(chunk)).ok()?;
-                Request::Restore { backup: Box::new(reader.finish().ok()?), above }
+                Request::Restore { backup: backup_of(&chunks)?, above }
             }
+            RecordedRequest::Init => Request::Init,
+            RecordedRequest::InitFrom(chunks) => Request::InitFrom { backup: backup_of(&chunks)? },
             RecordedRequest::Watch(range, (cluster, revision), with_keys) => Request::Watch {
                 range: range.into_owned(),
                 after: Position::new(cluster, revision),
@@ -258,6 +270,10 @@ pub(super) struct Start {
     pub(super) settings: Settings,
 }
 
+fn always() -> bool {
+    true
+}
+
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Settings")]
 struct StoredSettings {
@@ -265,6 +281,9 @@ struct StoredSettings {
     own_address: Address,
     announced: Option<Address>,
     joins: bool,
+    /// Since version 7. Before, every node did.
+    #[serde(default = "always", skip_serializing_if = "Clone::clone")]
+    bootstraps: bool,
     peers: Vec<(NodeId, Address)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     discovery: Option<crate::types::Discovery>,

@@ -73,6 +73,8 @@ pub(super) fn answer(answer: &Answer) -> String {
         }
         Answer::Recovered(Err(error)) => error.to_string(),
         Answer::Discovered => "discovered".into(),
+        Answer::Initialized(Ok(is_new)) => if *is_new { "initialized" } else { "a cluster exists" }.into(),
+        Answer::Initialized(Err(error)) => error.to_string(),
         Answer::LinksRenewed => "links renewed".into(),
         Answer::Stopped => "stopped".into(),
     }

@@ -47,7 +47,7 @@ fn send_snapshot(node: &mut Node, initial_members: Option<u64>, conn: u64, peer:
 #[test]
 fn an_older_snapshot_does_not_replace_a_newer_one_in_progress() {
     for turns in 0..12 {
-        let config = Config::new("n1").expect("a good name").persist("its disk");
+        let config = Config::new("n1").expect("a good name").persist("its disk").bootstrap();
         let config = config.peer("n2", "n2", 1).and_then(|config| config.peer("n3", "n3", 1));
         let settings = config.expect("good names").validate().expect("a good configuration");
         let initial_members = forge::initial_members(&settings);

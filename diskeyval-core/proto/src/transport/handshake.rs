@@ -90,6 +90,9 @@ impl Transport {
             (Phase::AwaitProbe { said: Some(_), .. }, Frame::Service(Service::Placement(placement), _)) => {
                 self.take_placement(conn, placement)
             }
+            (Phase::AwaitProbe { said: Some(_), .. }, Frame::Service(Service::Init(intent), _)) => {
+                self.take_intent(conn, intent)
+            }
             (Phase::AwaitProbe { said: Some(_), .. }, Frame::ProbeDetails(details)) => {
                 self.take_details(conn, details)
             }

@@ -30,7 +30,7 @@ const OTHER_KINDS: &[(usize, &str)] = &[
 ];
 
 /// The number of kinds.
-const COUNT: usize = 46;
+const COUNT: usize = 47;
 
 impl Frame {
     /// The names of all kinds, by their numbers.

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use super::link::{Link, Phase};
 use super::{Dial, MIN_BACK_OFF, Service, Transport, wire};
+use crate::fleet::init::Intent;
 use crate::fleet::replicas::{
     Introduction, Pace, Placement, Probe, ProbeDetails, Replica, ReplicaState, Replicas, order,
 };
@@ -26,12 +27,16 @@ const DETAILS_SINCE: u16 = 5;
 /// The first one in which a placement follows those.
 const PLACEMENT_SINCE: u16 = 6;
 
+/// The first one in which an answer can end with an intent.
+const INTENT_SINCE: u16 = 7;
+
 pub(super) fn replicas_of(settings: &Settings) -> Option<Box<Replicas>> {
     let (discovery, interval) = (settings.discovery.as_ref()?, settings.founding_grace);
     let mut replicas =
         Replicas::new(discovery.zone.clone(), interval, interval * SILENT_GRACE_FACTOR, settings.rpc_timeout);
     replicas.placement.machine = discovery.machine.clone().or(discovery.host_name.clone());
     replicas.placement.is_temporary = discovery.temporary || settings.storage == StorageKind::Memory;
+    replicas.init.is_needed = !settings.bootstraps;
     Some(Box::new(replicas))
 }
 
@@ -127,19 +132,26 @@ impl Transport {
         self.hello.leader_priority
     }
 
+    /// Returns `true` if this replica knows of no cluster, and may found one.
+    pub(crate) fn is_blank(&self) -> bool {
+        // A blank node dials nobody, so a peer that links to it has a genesis.
+        self.discovery().is_some_and(|replicas| replicas.may_found && replicas.met.is_none())
+            && !self.hello.damaged
+            && self.peers.values().all(|peer| peer.link.is_none())
+    }
+
+    fn is_restoring(&self) -> bool {
+        let is_restoring = self.discovery().is_some_and(|replicas| replicas.init.intent == Intent::Restore);
+        mutate!(is_restoring, RestoresUnannounced => false);
+        is_restoring
+    }
+
     /// Returns what this node says in a probe.
     pub(crate) fn own_probe(&self) -> Probe {
-        // A blank node dials nobody, so a peer that links to it has a genesis.
-        let is_blank = |replicas: &Replicas| {
-            replicas.may_found
-                && replicas.met.is_none()
-                && !self.hello.damaged
-                && self.peers.values().all(|peer| peer.link.is_none())
-        };
         let learners = self.members.latest.as_ref().map_or(0, |(_, members)| members.learners.len());
         let state = match self.hello.cluster {
             Some(id) => ReplicaState::InCluster { id, is_full: learners >= MAX_LEARNERS },
-            None if self.discovery().is_some_and(is_blank) => ReplicaState::Blank,
+            None if self.is_blank() && !self.is_restoring() => ReplicaState::Blank,
             None => ReplicaState::Waiting,
         };
         let wire::Hello { cluster_name, incarnation, boot, storage, .. } = &self.hello;
@@ -246,10 +258,15 @@ impl Transport {
             cluster: self.hello.cluster,
             ..details.introduction.placement.take().unwrap_or_default()
         };
+        let intent = details.introduction.intent;
         let Some(link) = self.links.get_mut(&conn) else { return };
         wire::write_probe_details(&mut link.out, details);
         if self.hello.versions.1 >= PLACEMENT_SINCE {
             wire::write_service(&mut link.out, Service::Placement(placement), &[]);
+        }
+        // Earlier versions close the connection at the placement, and never read this.
+        if self.hello.versions.1 >= INTENT_SINCE && intent != Intent::Nothing && !link.dialled_by_us {
+            wire::write_service(&mut link.out, Service::Init(intent), &[]);
         }
     }
 
@@ -285,7 +302,11 @@ impl Transport {
         if let (Some(replicas), Some(cluster)) = (&mut self.replicas, said.cluster()) {
             replicas.on_probe_from_member(from, cluster, self.now);
         }
-        let has_precedence = *from < self.hello.node || said.state != ReplicaState::Blank;
+        let has_precedence = match self.is_restoring() {
+            // The answer stops a blank replica, whatever its id.
+            true => said.state != ReplicaState::Blank && said.boot != self.hello.boot,
+            false => said.state != ReplicaState::Blank || *from < self.hello.node,
+        };
         let is_rival = has_precedence && said.cluster_name == self.hello.cluster_name;
         mutate!(is_rival, IgnoresRivalFounder => false);
         if let Some(replicas) = &mut self.replicas
@@ -326,16 +347,36 @@ impl Transport {
         }
     }
 
-    /// Takes the last frame of a probe, at either end.
+    /// Takes the placement in a probe, at either end. Only an intent can follow it.
     pub(super) fn take_placement(&mut self, conn: ConnId, placement: Placement) {
-        let Some(Link { who, phase: Phase::AwaitProbe { said: Some(said), .. }, .. }) =
+        let Some(Link { who, phase: Phase::AwaitProbe { dial, said: Some(said) }, .. }) =
             self.links.get_mut(&conn)
         else {
             return;
         };
         let (from, probe, observed) = (who.clone(), said.0.clone(), placement.cluster);
         said.1.placement = Some(placement);
+        let is_answer = dial.is_some();
         self.note_data(&from, &probe, observed);
+        // Without an intent, the other end closes the connection.
+        if !(is_answer && self.heeds_intents()) {
+            self.shut(conn, CloseReason::Replaced, false);
+        }
+    }
+
+    fn heeds_intents(&self) -> bool {
+        self.hello.versions.1 >= INTENT_SINCE
+            && self.is_blank()
+            && self.discovery().is_some_and(|replicas| replicas.init.is_needed || replicas.init.is_pending)
+    }
+
+    /// Takes the last frame of an answer.
+    pub(super) fn take_intent(&mut self, conn: ConnId, intent: Intent) {
+        if let Some(Link { phase: Phase::AwaitProbe { said: Some(said), .. }, .. }) =
+            self.links.get_mut(&conn)
+        {
+            said.1.intent = intent;
+        }
         self.shut(conn, CloseReason::Replaced, false);
     }
 

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use crate::bounded::bounded;
+use crate::fleet::init::Intent;
 use crate::fleet::replicas::{Introduction, Placement};
 use crate::raft::{ReconfigureError, TransferError};
 use crate::types::{Index, MAX_KNOWN, Member, MemberChange, NodeId, Roster, Term};
@@ -174,6 +175,9 @@ with_table! {
         /// My secrets and my observers, after each change.
         #[row(30, since 6, Routine, kind 45 "introduction")]
         Roster(Roster),
+        /// What an operator asks of me now. Fixed members send each change. With discovery, it ends the answer to a probe.
+        #[row(31, since 7, Other, kind 46 "init")]
+        Init(Intent),
     }
 }
 

@@ -19,8 +19,8 @@ use crate::types::{Address, ClusterId, EntryId, Incarnation, Index, NodeId, Stor
 
 /// The lowest and highest supported protocol version. The table of [`Service`] has the version of each of its messages. Besides,
 /// version 3 added the log entries of level 2, version 4 probes and the entries of level 3, version 5 the details of probes and
-/// observers, and version 6 the placement in probes.
-pub(crate) const VERSIONS: (u16, u16) = (1, 6);
+/// observers, version 6 the placement in probes, and version 7 `init`.
+pub(crate) const VERSIONS: (u16, u16) = (1, 7);
 
 /// The longest reason in a goodbye, in bytes.
 const MAX_REASON: usize = 512;
@@ -272,6 +272,7 @@ fn write_frame(out: &mut BytesMut, head: &Head, payload: &[u8]) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fleet::init::Intent;
     use crate::fleet::replicas::{Introduction, Placement};
     use crate::raft::Append;
     use crate::transport::{Complaint, Urgency, WriteRejection};
@@ -375,7 +376,7 @@ mod tests {
 
     #[test]
     fn the_messages_of_version_5_are_encoded_as_in_the_manual() {
-        let introduction = Introduction { zone: Some("z".into()), uptime: 5, placement: None };
+        let introduction = Introduction { zone: Some("z".into()), uptime: 5, ..Introduction::default() };
         let said = body(|b| write_service(b, Service::Introduction(introduction.clone()), &[]));
         assert_eq!(said[..], [7, 22, 1, 1, b'z', 5]);
         assert_eq!(body(|b| write_service(b, Service::HostName("h".into()), &[]))[..], [7, 23, 1, b'h']);
@@ -397,6 +398,15 @@ mod tests {
         for (message, encoded) in messages {
             assert_eq!(body(|b| write_client(b, message))[..], *encoded);
         }
+    }
+
+    #[test]
+    fn the_message_of_version_7_is_encoded_as_in_the_manual() {
+        let init = |intent| body(|b| write_service(b, Service::Init(intent), &[]));
+        assert_eq!(
+            [Intent::Nothing, Intent::Bootstrap, Intent::Restore].map(init),
+            [&[7, 31, 0][..], &[7, 31, 1], &[7, 31, 2]]
+        );
     }
 
     #[test]

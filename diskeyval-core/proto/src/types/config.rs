@@ -83,6 +83,15 @@ pub struct Config {
     /// Default: false.
     #[serde(default)]
     pub join: bool,
+    /// Starts a new cluster without `init`, whenever the nodes find none. That is for tests and throwaway clusters: **if all
+    /// directories are missing once, an empty cluster serves, and fencing tokens go back.** `join` overrides it. Default: false.
+    #[doc(alias = "init")]
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub bootstrap: bool,
+    /// The data need not outlive this node. The command and `from_env` refuse to start a node of a cluster without a directory,
+    /// unless this or [`Discovery::temporary`] is set. With discovery, the two mean the same. Default: false.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub temporary: bool,
     /// The other initial members. Start every member with the same set of ids. The list may also name this node, with the port
     /// on which it listens, so that one list serves all nodes. After the bootstrap, this is only a list of addresses to try.
     /// Default: empty.
@@ -129,9 +138,9 @@ pub struct Config {
     /// timeout. Default: 3 s.
     #[serde(rename = "rpcTimeoutMs", with = "millis", default = "default::rpc_timeout")]
     pub rpc_timeout: Duration,
-    /// Time that the bootstrap waits for a missing member whose machine refuses connections; ten times this
-    /// for one that does not answer at all. Then a majority starts without it. Default: 1 s.
-    #[doc(alias = "bootstrap")]
+    /// Time that fixed members in memory, or with `bootstrap`, wait for a missing member whose machine refuses connections. Then a
+    /// majority starts without it. With `bootstrap`, they wait ten times this for one that does not answer at all. With discovery,
+    /// the replicas must stay the same for ten times this before they start a cluster. Default: 1 s.
     #[serde(rename = "foundingGraceMs", with = "millis", default = "default::founding_grace")]
     pub founding_grace: Duration,
     /// Priority of this node as leader, 0 to 255. A leader that has led undisturbed for ten election timeouts
@@ -178,6 +187,9 @@ pub struct Config {
     /// The variables that were read. The node warns of those that the program has overridden since.
     #[serde(skip)]
     pub(crate) variables: options::variables::Variables,
+    /// The options come from an operator, who can forget the directory. Code that builds a configuration without one means that.
+    #[serde(skip)]
+    pub(crate) is_from_operator: bool,
 }
 
 /// Older versions refuse options that they do not know: only another value than the default is written.
@@ -296,6 +308,8 @@ impl Config {
             port: 0,
             advertise: None,
             join: false,
+            bootstrap: false,
+            temporary: false,
             peers: Vec::new(),
             discovery: None,
             alone: false,
@@ -320,6 +334,7 @@ impl Config {
             limits: Limits::default(),
             warnings: Vec::new(),
             variables: Default::default(),
+            is_from_operator: false,
         })
     }
 
@@ -367,6 +382,13 @@ impl Config {
     #[must_use]
     pub fn join(mut self) -> Config {
         self.join = true;
+        self
+    }
+
+    /// Starts a new cluster without `init`, for tests and throwaway clusters ([`bootstrap`](Config::bootstrap)).
+    #[must_use]
+    pub fn bootstrap(mut self) -> Config {
+        self.bootstrap = true;
         self
     }
 
@@ -418,6 +440,16 @@ impl Config {
         if self.alone { without_cluster(self)?.settings() } else { self.settings() }
     }
 
+    /// Refuses a node of a cluster that would keep its data in memory only because an operator has given it no directory.
+    pub(crate) fn check_directory(&self) -> Result<(), ConfigError> {
+        let is_memory_meant = !self.is_from_operator || self.alone || self.is_temporary();
+        if self.persistence.is_some() || is_memory_meant { Ok(()) } else { Err(ConfigError::NoDirectory) }
+    }
+
+    fn is_temporary(&self) -> bool {
+        self.temporary || self.discovery.as_ref().is_some_and(|discovery| discovery.temporary)
+    }
+
     fn settings(&self) -> Result<Settings, ConfigError> {
         let own_address = Address::new(&self.host, self.port)?;
         let (listed_at, peers) = self.check_peers(&own_address)?;
@@ -461,8 +493,12 @@ impl Config {
             own_address,
             announced,
             joins: self.join,
+            bootstraps: self.bootstrap,
             peers,
-            discovery: self.discovery.clone(),
+            discovery: self
+                .discovery
+                .clone()
+                .map(|given| Discovery { temporary: self.is_temporary(), ..given }),
             cluster: self.cluster.clone(),
             election_timeout: self.election_timeout,
             heartbeat: self.heartbeat,
@@ -533,6 +569,8 @@ pub struct Settings {
     pub(crate) announced: Option<Address>,
     /// Joins an existing cluster, and never bootstraps one.
     pub(crate) joins: bool,
+    /// Needs no `init` to bootstrap a cluster.
+    pub(crate) bootstraps: bool,
     /// The other initial members, sorted by id.
     pub(crate) peers: Vec<(NodeId, Address)>,
     pub(crate) discovery: Option<Discovery>,

@@ -185,10 +185,10 @@ pub enum Refusal {
     },
     /// A range of keys ends before it starts.
     ReversedRange,
-    /// A backup is loaded into an empty store only.
-    NotEmpty {
-        /// Number of keys in the store.
-        keys: usize,
+    /// `init` has started no cluster ([`Request::Init`](crate::Request::Init)).
+    NotInitialized {
+        /// Reason, and what to do.
+        why: String,
     },
     /// The node that this client uses has refused the request.
     ByNode {
@@ -292,9 +292,7 @@ impl fmt::Display for Refusal {
             Refusal::NotChanged { why } => write!(f, "the members were not changed: {why}"),
             Refusal::NothingToRecover { why } => write!(f, "nothing is recovered: {why}"),
             Refusal::ReversedRange => f.write_str("the range ends before it starts: exchange its bounds"),
-            Refusal::NotEmpty { keys } => {
-                write!(f, "the store has {keys} keys: load a backup into an empty one")
-            }
+            Refusal::NotInitialized { why } => write!(f, "no cluster was started: {why}"),
             Refusal::ByNode { why, .. } => f.write_str(why),
             Refusal::Stopped => f.write_str("the node was stopped"),
             Refusal::Halted(fault) => write!(f, "the node has halted: {fault}"),
@@ -469,6 +467,8 @@ pub enum ConfigError {
     },
     /// `join` is set, but `peers` is empty.
     NobodyToJoin,
+    /// The command or `from_env` would start a node of a cluster without a directory, and `temporary` is not set.
+    NoDirectory,
     /// A client has no node to connect to.
     NoNodes,
     /// A name of a client is not 1 to 63 of `A-Z a-z 0-9 _ . -`, or is the reserved word `client`.
@@ -617,6 +617,10 @@ impl fmt::Display for ConfigError {
             }
             ConfigError::NobodyToJoin => f.write_str(
                 "a node that joins a cluster needs to know a member of it: list one among the peers",
+            ),
+            ConfigError::NoDirectory => f.write_str(
+                "this node has no directory, so its data would be lost when it stops: give --data DIR or DISKEYVAL_DATA. To keep the \
+                data in memory only, give --temporary or DISKEYVAL_TEMPORARY=true",
             ),
             ConfigError::NoNodes => f.write_str("a client needs the address of a node to connect to"),
             ConfigError::BadClientName { given } => write!(

@@ -47,7 +47,7 @@ fn is_permanent(why: &Refusal) -> bool {
         | Refusal::LeaseFull
         | Refusal::NothingToRecover { .. }
         | Refusal::ReversedRange
-        | Refusal::NotEmpty { .. }
+        | Refusal::NotInitialized { .. }
         | Refusal::Codec { .. }
         | Refusal::NotFetched => true,
         Refusal::ByNode { is_temporary, .. } => !is_temporary,

@@ -113,6 +113,8 @@ Examples:
   Make a secret, and start each replica with the same line:
     diskeyval secret secret
     diskeyval node --discover app.internal:8050 --secret-file secret --data data
+  Then start their cluster, once:
+    diskeyval ctl --data data init
 
 Variables:
   DISKEYVAL_DATA stands for --data, and so on, for node, ctl, client, restore and recover.

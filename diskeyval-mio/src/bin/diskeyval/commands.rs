@@ -9,7 +9,7 @@ mod pretty;
 mod watch;
 
 use std::ffi::OsString;
-use std::io::{self, BufReader, ErrorKind, IsTerminal, Write};
+use std::io::{self, BufReader, ErrorKind, IsTerminal, Read, Write};
 
 use diskeyval_host::command::line::Line;
 use diskeyval_host::command::{
@@ -21,7 +21,7 @@ use crate::exit::{Answered, Failure};
 use crate::{lines, log, terminal};
 pub(crate) use answer::Answer;
 pub(crate) use deletion::for_shell;
-pub(crate) use files::{is_stdout, save_stream};
+pub(crate) use files::{is_stdout, save_stream, unreadable};
 pub(crate) use in_process::InProcess;
 pub(crate) use watch::Watch;
 
@@ -50,6 +50,9 @@ pub(crate) trait Target {
 
     /// Asks where a deletion would save the keys with a prefix.
     fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure>;
+
+    /// Starts a cluster from the bytes of a backup, and returns the answer.
+    fn init_from(&mut self, backup: &mut dyn Read, file: &str) -> Result<String, Failure>;
 
     /// Lets the node count a backup that is saved.
     fn note_backup(&mut self);

@@ -5,6 +5,7 @@ mod backoff;
 mod catching_up;
 #[cfg(unix)]
 mod held;
+mod init;
 mod liveness;
 
 use std::env;
@@ -30,6 +31,9 @@ use liveness::Answers;
 /// How long one request of a watch waits. Its answer shows that the node runs, so watchers need no further connections to find out.
 const WATCH_WAIT: Duration = Duration::from_secs(5);
 
+/// How long `ctl` waits for a sign of life, unless --timeout-ms is given.
+const PATIENCE: Duration = Duration::from_secs(5);
+
 pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
     #[cfg(unix)]
     if let Some(job) = crate::locked::Job::of(&args.command)? {
@@ -39,7 +43,10 @@ pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
     if let Some(done) = call.as_ref().and_then(|call| commands::help(call, false)) {
         return done;
     }
-    let mut node = Connection::open(args)?;
+    let mut node = match &call {
+        Some(call) if call.given.row.name() == "init" => Connection::open_once_started(args)?,
+        _ => Connection::open(args)?,
+    };
     match call {
         Some(call) if let Some(Request::Watch { .. }) = call.request() => {
             let mut watch = Watch::of(&call);
@@ -63,6 +70,8 @@ struct Connection<'a> {
     named_by: (&'static str, &'a Path),
     socket: PathBuf,
     timeout: Duration,
+    /// The time limit of `init`, if one was given.
+    init_timeout: Option<Duration>,
     answers: BufReader<Answers>,
     state: State,
     /// The node was told who calls, so each later connection has to do that, too.
@@ -84,13 +93,14 @@ impl Connection<'_> {
             (None, Some(dir)) => ("data", dir, dir.join(CONTROL_SOCKET)),
             (None, None) => return Err(Failure::input("there is no node: give its directory as --data")),
         };
-        let stream =
-            liveness::connect_within(&socket, args.timeout_ms).map_err(|error| unreachable(at, &error))?;
-        let answers = BufReader::new(Answers::new(stream, socket.clone(), args.timeout_ms));
+        let timeout = args.timeout_ms.unwrap_or(PATIENCE);
+        let stream = liveness::connect_within(&socket, timeout).map_err(|error| unreachable(at, &error))?;
+        let answers = BufReader::new(Answers::new(stream, socket.clone(), timeout));
         Ok(Connection {
             named_by: (option, at),
             socket,
-            timeout: args.timeout_ms,
+            timeout,
+            init_timeout: args.timeout_ms,
             answers,
             state: State::Open,
             is_introduced: false,
@@ -215,7 +225,8 @@ impl Target for Connection<'_> {
             self.introduce()?;
         }
         let progress = change.map(|_| catching_up::show(&self.socket));
-        let done = self.exchange_into(&call.line(), answer);
+        let line = if call.given.row.name() == "init" { self.init_line("init") } else { call.line() };
+        let done = self.exchange_into(&line, answer);
         drop(progress);
         done.map_err(|error| match self.lose(&error) {
             FROZEN if call.given.row.only_reads() => Failure::failed(FROZEN),
@@ -252,6 +263,10 @@ impl Target for Connection<'_> {
             .exchange(format!("attached copy {}", to_hex(prefix)).as_bytes())
             .map_err(|error| Failure::failed(self.lose(&error)))?;
         Ok(String::from_utf8_lossy(answer.trim_ascii_end()).into_owned())
+    }
+
+    fn init_from(&mut self, backup: &mut dyn Read, file: &str) -> Result<String, Failure> {
+        self.send_backup(backup, file)
     }
 
     fn note_backup(&mut self) {

@@ -140,6 +140,7 @@ fn config(dir: &str, own: usize, ports: Ports) -> Result<Config, ConfigError> {
     let members = NAMES.into_iter().zip(ports).map(|(name, [port, ..])| (name, format!("{HOST}:{port}")));
     let file = |name: &str| format!("{dir}/certs/{name}.pem");
     let mut config = Config::new(name)?
+        .bootstrap()
         .members(members)?
         .tls_files(&file(name), &file(&format!("{name}-key")), &file("ca"))
         .persist(&format!("{dir}/{name}"));

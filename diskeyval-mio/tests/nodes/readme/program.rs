@@ -6,7 +6,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     tracing_subscriber::fmt().with_writer(std::io::stderr).init(); // shows the warnings of the node
     let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
     let _signals = node.end_on_signals()?; // at SIGTERM, ends both loops and hands its role over
-    node.wait_serving(Duration::from_secs(60)).await?;
+    node.wait_serving(Duration::MAX).await?; // a new cluster waits for `init`
     let mut campaign = node.campaign("invoices", Duration::from_secs(10));
     while let Some(lock) = campaign.next().await {
         let lock = lock?; // one replica holds it, and the others wait

@@ -128,7 +128,11 @@ impl Running {
 
 /// Returns the configuration of a cluster of one node.
 fn single() -> Config {
-    Config::new("n1").expect("a good name").listen("127.0.0.1", free_address().port()).secret(SECRET)
+    Config::new("n1")
+        .expect("a good name")
+        .listen("127.0.0.1", free_address().port())
+        .secret(SECRET)
+        .bootstrap()
 }
 
 /// Returns the configurations of replicas with discovery, by rising ports and ids. So the first three become the voters, and only a
@@ -138,8 +142,11 @@ fn replicas<const N: usize>() -> [Config; N] {
     ports.sort_unstable();
     let names = ports.map(|port| format!("127.0.0.1:{port}")).join(",");
     ports.map(|port| {
-        let mut config =
-            Config::discover(&names).expect("good names").listen("127.0.0.1", port).secret(SECRET);
+        let mut config = Config::discover(&names)
+            .expect("good names")
+            .listen("127.0.0.1", port)
+            .secret(SECRET)
+            .bootstrap();
         config.node_id = NodeId::new(&format!("n{port}")).expect("a good name");
         let discovery = config.discovery.as_mut().expect("it was just set");
         (discovery.handover, discovery.replace_after) = (PATIENCE, 10 * PATIENCE);

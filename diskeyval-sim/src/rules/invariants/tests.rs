@@ -80,7 +80,7 @@ impl World {
     fn start(&mut self, at: usize) {
         self.starts += 1;
         let own = &self.engines.nodes[at].id;
-        let mut config = Config::new(own.as_str()).expect("a good name");
+        let mut config = Config::new(own.as_str()).expect("a good name").bootstrap();
         for peer in self.engines.nodes.iter().map(|node| &node.id).filter(|peer| *peer != own) {
             config = config.peer(peer.as_str(), peer.as_str(), 1).expect("a good name");
         }

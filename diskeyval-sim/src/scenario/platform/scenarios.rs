@@ -8,7 +8,7 @@ use diskeyval_proto::internal::SmallSort;
 
 use super::fleets::Rollout;
 use super::{
-    Checked, MS, Platform, SECOND, clones, endings, events, failovers, fleets, graces, mishaps, names,
+    Checked, MS, Platform, SECOND, clones, endings, events, failovers, fleets, graces, init, mishaps, names,
     pressure, slow_copies, votes,
 };
 use crate::cluster::{Environment, World};
@@ -48,6 +48,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         Scenario::OrderlyRestart => graces::orderly_restart(platform),
         Scenario::Handover => graces::handover(platform),
         Scenario::SlowCopy => slow_copies::run(platform),
+        Scenario::Init => init::run(platform),
         Scenario::Alone => fleets::alone(platform),
     }
 }

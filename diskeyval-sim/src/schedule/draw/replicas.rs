@@ -243,7 +243,12 @@ pub(super) fn draw_setting(choices: &mut Choices<'_>, wishes: &Wishes, replicas:
 }
 
 /// The first fault follows the cue closely, since a change of the voters takes milliseconds.
-fn draw_faults(choices: &mut Choices<'_>, wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
+pub(super) fn draw_faults(
+    choices: &mut Choices<'_>,
+    wishes: &Wishes,
+    setting: &Setting,
+    deeds: &mut Vec<Deed>,
+) {
     let mut armed = wishes.faults.clone().unwrap_or_else(|| draw_fault_kinds(choices, setting));
     armed.retain(|fault| !Fault::NEED_FIXED_PEERS.contains(fault));
     if armed.is_empty() {

@@ -67,7 +67,7 @@ impl Node {
 /// Returns the settings of a node.
 pub(super) fn settings(node: usize) -> Settings {
     let name = |node: usize| format!("n{}", node + 1);
-    let mut config = Config::new(&name(node)).expect("a good name").listen(&name(node), 1);
+    let mut config = Config::new(&name(node)).expect("a good name").listen(&name(node), 1).bootstrap();
     for peer in (0..NODES).filter(|peer| *peer != node) {
         config = config.peer(&name(peer), &name(peer), 1).expect("a good name");
     }

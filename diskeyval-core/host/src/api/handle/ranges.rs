@@ -1,16 +1,11 @@
 //! Scans, watches and backups.
 
-mod load;
-
-use diskeyval_proto::internal::BackupExt;
 use diskeyval_proto::{
-    Backup, BackupStream, Error, IntoBytes, KeyRange, Page, Position, Read, Refusal, Request, Scan, View,
-    Watched,
+    BackupStream, Error, IntoBytes, KeyRange, Page, Position, Read, Refusal, Request, Scan, View, Watched,
 };
 
 use super::{Handle, Pending, Watcher, answered};
 use crate::api::watch::{Watch, WatchState};
-use crate::clock::since_1970;
 
 impl Handle {
     /// Returns all keys and values as this node has applied them.
@@ -95,20 +90,5 @@ impl Handle {
     /// A command counts its backup only when the file is saved.
     pub(crate) fn uncounted_backup(&self, read: Read) -> Pending<BackupStream> {
         self.ask(Request::Backup { read }, answered!(Backup))
-    }
-
-    /// Writes the keys of a backup to an empty store, except those that have expired or have a lease. Returns how many it has written.
-    pub async fn load(&self, backup: &Backup) -> Result<usize, Error> {
-        let present = self.scan(Scan::from(KeyRange::all()).count_only(), Read::Linearizable).await?;
-        if present.count > 0 {
-            return Err(
-                Refusal::NotEmpty { keys: usize::try_from(present.count).unwrap_or(usize::MAX) }.into()
-            );
-        }
-        let view = backup.view_at(since_1970());
-        let saved = view.len();
-        let written = load::write_keys(self, view).await?;
-        load::report(saved - written, backup.revision(), present.revision);
-        Ok(written)
     }
 }

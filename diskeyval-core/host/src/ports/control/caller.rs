@@ -13,8 +13,10 @@
 //! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix: `ok DIRECTORY`, or a refusal.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
 //! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`.
+//! - `attached init [MILLISECONDS]` is `init` with a time limit. After `attached init-from [MILLISECONDS]`, the node answers `ok`, and
+//!   the caller sends a backup in such chunks, the last of which is empty. The answer to `init FILE` follows.
 
-use std::io::{self, BufReader, Write};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::time::Duration;
 
 use diskeyval_proto::{Error, Refusal};
@@ -24,8 +26,8 @@ use super::{ControlStream, wait};
 use crate::command::line::Line;
 use crate::command::request::Request;
 use crate::command::{
-    Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Held, Operate, Piece, Stream, answer_line, error_reply,
-    lock_busy_reply, lock_lost_reply, read_command, text, wait_for_start,
+    Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Held, Operate, Piece, Stream, answer_init, answer_line,
+    error_reply, lock_busy_reply, lock_lost_reply, read_command, text, wait_for_start,
 };
 use crate::net::file_limit::{ConnectionKind, check_file_limit};
 use crate::ports::connections::Connection;
@@ -106,6 +108,11 @@ impl<'s> Caller<'s> {
         if let Some(prefix) = command.strip_prefix(b"copy ").and_then(crate::command::from_hex) {
             return self.send_line(&crate::command::locate_copy(&node, &prefix));
         }
+        let mut words = str::from_utf8(command).unwrap_or_default().split_ascii_whitespace();
+        if let Some(name @ ("init" | "init-from")) = words.next() {
+            let timeout = words.next().and_then(|millis| millis.parse().ok()).map(Duration::from_millis);
+            return self.init(&node, name == "init-from", timeout, is_connected);
+        }
         let timed = command.strip_prefix(b"timed ");
         if let Ok(Some(request @ Request::Lock { .. })) = Request::parse(timed.unwrap_or(command))
             && let Request::Lock { name, ttl: wait } = &request
@@ -136,6 +143,24 @@ impl<'s> Caller<'s> {
                 Piece::Answer(line) => return self.send_line(&line),
             }
         }
+    }
+
+    fn init(
+        &mut self,
+        node: &dyn Operate,
+        has_backup: bool,
+        timeout: Option<Duration>,
+        is_connected: Awaited<'_>,
+    ) -> io::Result<()> {
+        if !has_backup {
+            return self.send_line(&answer_init(node, None, timeout, is_connected));
+        }
+        self.send_line("ok")?;
+        let mut backup = Chunks { input: &mut self.input, left: Some(0) };
+        let answer = answer_init(node, Some(&mut backup), timeout, is_connected);
+        // The rest of a damaged backup must not be taken for commands.
+        io::copy(&mut backup, &mut io::sink())?;
+        self.send_line(&answer)
     }
 
     /// Waits for a lock, and holds it for the caller.
@@ -209,6 +234,32 @@ impl<'s> Caller<'s> {
 
     fn send_line(&mut self, line: &str) -> io::Result<()> {
         writeln!(self.stream, "{line}")
+    }
+}
+
+/// The bytes that a caller sends in chunks.
+struct Chunks<'i, R> {
+    input: &'i mut R,
+    /// The unread bytes of the present chunk; `None` after the last one.
+    left: Option<u64>,
+}
+
+impl<R: BufRead> Read for Chunks<'_, R> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        if self.left == Some(0) {
+            let mut line = String::new();
+            self.input.take(24).read_line(&mut line)?;
+            let length = line.trim_end().parse().map_err(|_| ErrorKind::InvalidData)?;
+            self.left = (length > 0).then_some(length);
+        }
+        let Some(left) = &mut self.left else { return Ok(0) };
+        match self.input.take(*left).read(into)? {
+            0 => Err(ErrorKind::UnexpectedEof.into()),
+            read => {
+                *left -= read as u64;
+                Ok(read)
+            }
+        }
     }
 }
 

@@ -92,9 +92,7 @@ impl Autopilot {
         } else if node.admission.is_reset {
             KNEW_A_CLUSTER.into()
         } else {
-            return Some(Standing::Founding(
-                self.founding(node)?.check().err().unwrap_or_else(|| "it founds now".into()),
-            ));
+            return Some(Standing::Founding(self.founding(node)?.obstacle()));
         };
         Some(Standing::Waiting(why))
     }
@@ -138,7 +136,7 @@ fn not_admitted(node: Facts<'_>, replicas: &Replicas) -> String {
 const NOT_ADMITTED: &str = "there is a cluster, and its leader has not admitted this node yet: that takes a majority of the voters, and \
     a leader that reaches this replica. Start as many replicas as before; `health` at a member names the missing voters";
 
-const KNEW_A_CLUSTER: &str = "this directory has known a cluster, so this node founds no other one: start the members. A new cluster \
+pub(in crate::engine) const KNEW_A_CLUSTER: &str = "this directory has known a cluster, so this node founds no other one: start the members. A new cluster \
     takes new directories";
 
 const NO_MAJORITY_OF_FOUNDERS: &str =

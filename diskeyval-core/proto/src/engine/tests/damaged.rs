@@ -55,7 +55,7 @@ struct Turns {
 impl Turns {
     fn start(folder: Folder) -> Turns {
         let config = Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
-        let config = config.expect("good names").persist("its disk");
+        let config = config.expect("good names").persist("its disk").bootstrap();
         let engine = Engine::open(config.validate().expect("a good configuration"), Seed::from_u64(1));
         let (done, answers) = (Vec::new(), Vec::new());
         let mut turns = Turns { engine, folder, is_full_for: |_| false, done, answers, now: Instant::ZERO };

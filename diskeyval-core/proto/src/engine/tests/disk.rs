@@ -10,7 +10,7 @@ use crate::store::folder::Folder;
 use crate::types::{Config, Error, Fault, FileName, Refusal, Settings, Standing, StorageFault};
 
 fn settings() -> Settings {
-    let config = Config::new("n1").expect("a good name").persist("its disk");
+    let config = Config::new("n1").expect("a good name").persist("its disk").bootstrap();
     config.validate().expect("a good configuration").with_small_segments()
 }
 

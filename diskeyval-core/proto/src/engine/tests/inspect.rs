@@ -13,7 +13,7 @@ use crate::types::{Address, Config, Index, MemberChange, NodeId};
 /// The address in the options is only the first to dial. The member may have moved since.
 #[test]
 fn the_status_shows_the_address_in_the_log() {
-    let config = Config::new("n1").expect("a good name").persist("its disk");
+    let config = Config::new("n1").expect("a good name").persist("its disk").bootstrap();
     let settings = config.clone().validate().expect("a good configuration");
     let mut node = Node::start(settings, Folder::default(), 1);
     let member = "n2=there:2".parse().expect("a member");
@@ -27,7 +27,7 @@ fn the_status_shows_the_address_in_the_log() {
 /// A snapshot may admit a node that has applied neither its removal nor the entry that added it again.
 #[test]
 fn a_removed_node_reports_that_it_is_admitted_again() {
-    let settings = Config::new("n1").expect("a good name").persist("its disk").validate();
+    let settings = Config::new("n1").expect("a good name").persist("its disk").bootstrap().validate();
     let mut node = Node::start(settings.expect("a good configuration"), Folder::default(), 1);
     assert_eq!(node.events.iter().filter(|event| **event == Event::Admitted).count(), 1);
     node.engine.admission.removed_by = Some(Index(1));

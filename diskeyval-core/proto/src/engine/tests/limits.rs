@@ -17,7 +17,7 @@ const QUOTA: usize = MEMORY / 4;
 const HOUR: Duration = Duration::from_secs(3600);
 
 fn settings(memory: usize) -> Settings {
-    let mut config = Config::new("n1").expect("a good name").persist("its disk");
+    let mut config = Config::new("n1").expect("a good name").persist("its disk").bootstrap();
     config.limits.memory_bytes = Some(memory);
     config.persistence.as_mut().expect("a disk").compact_every = 16 << 20;
     Settings { applies_later: true, ..config.validate().expect("a good configuration") }

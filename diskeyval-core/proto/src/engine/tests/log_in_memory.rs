@@ -179,7 +179,7 @@ fn a_repair_waits_for_its_snapshot_and_releases_nothing_meanwhile() {
 /// A restart loads them.
 #[test]
 fn released_entries_count_against_the_limit_of_the_log() {
-    let mut config = Config::new("n1").expect("a name").persist("its disk");
+    let mut config = Config::new("n1").expect("a name").persist("its disk").bootstrap();
     config.limits.log_bytes = 200_000;
     let mut node = Node::start(config.validate().expect("valid").with_small_segments(), Folder::default(), 1);
     node.refuses = no_room_for_snapshots;

@@ -12,7 +12,7 @@ const MIB: usize = 1 << 20;
 
 /// Starts a durable node in a process with this many MiB, as an adapter does.
 fn start(given: &Limits, mebibytes: usize, folder: Folder) -> Node {
-    let mut config = Config::new("n1").expect("a name").persist("its disk");
+    let mut config = Config::new("n1").expect("a name").persist("its disk").bootstrap();
     config.limits = Limits { memory_bytes: given.memory_bytes.or(Some(mebibytes * MIB)), ..given.clone() };
     let mut settings = config.validate().expect("valid");
     settings.follow_memory_limit(given);

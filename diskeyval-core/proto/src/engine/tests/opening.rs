@@ -28,7 +28,7 @@ fn settings(name: &str, peers: &[&str]) -> Settings {
     for peer in peers {
         config = config.peer(peer, peer, 1).expect("a good name");
     }
-    config.persist("its disk").validate().expect("a good configuration").with_small_segments()
+    config.persist("its disk").bootstrap().validate().expect("a good configuration").with_small_segments()
 }
 
 /// Starts a node. An error is the reason why it is damaged or halts.

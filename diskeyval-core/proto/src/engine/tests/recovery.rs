@@ -19,7 +19,7 @@ fn id(name: &str) -> NodeId {
 
 fn settings() -> Settings {
     let config = Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
-    let config = config.expect("good names").persist("its disk");
+    let config = config.expect("good names").persist("its disk").bootstrap();
     config.validate().expect("a good configuration").with_small_segments()
 }
 

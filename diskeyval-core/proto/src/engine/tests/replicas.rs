@@ -4,6 +4,7 @@ mod comparison;
 mod directories;
 mod endings;
 mod footprint;
+mod init;
 mod machines;
 mod names;
 
@@ -44,6 +45,7 @@ struct Fleet {
     unlisted: Option<usize>,
     stop_grace: Option<Duration>,
     has_disks: bool,
+    needs_init: bool,
     /// The disks do not outlive their replicas.
     is_temporary: bool,
     /// The memory of each process, from which its quota follows. With `None`, the quota is [`QUOTA`].
@@ -87,6 +89,7 @@ impl Fleet {
         let mut config = if self.has_disks { config.persist("data") } else { config };
         config.node_id = self.world.nodes[node].id.clone();
         config.founding_grace = Duration::from_millis(100);
+        config.bootstrap = !self.needs_init;
         let discovery = config.discovery.as_mut().expect("it discovers");
         discovery.stop_grace = self.stop_grace;
         discovery.temporary |= self.is_temporary;

@@ -21,7 +21,7 @@ use crate::types::{
 const NEWER: EntryId = EntryId { index: Index(1 << 40), term: Term(1 << 40) };
 
 fn settings(peers: &[&str]) -> Settings {
-    let mut config = Config::new("n1").expect("a good name").persist("its disk");
+    let mut config = Config::new("n1").expect("a good name").persist("its disk").bootstrap();
     for peer in peers {
         config = config.peer(peer, peer, 1).expect("a good name");
     }

@@ -72,6 +72,8 @@ impl Engine {
             }
             Request::Backup { read } => self.read(asker, Wanted::Backup, read, deadline),
             Request::Restore { backup, above } => self.restore(asker, *backup, above, deadline),
+            Request::Init => self.init(asker, None, deadline),
+            Request::InitFrom { backup } => self.init(asker, Some(backup), deadline),
             Request::Watch { range, after, .. } => {
                 let watch = PendingWatch { range, after, deadline };
                 self.state.watch(asker, watch, self.settings.limits.max_reads, &mut self.requests);

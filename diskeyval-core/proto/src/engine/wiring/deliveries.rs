@@ -82,6 +82,7 @@ impl Engine {
         }
         self.announced.link_up(peer, self.own.version, &self.raft, &mut self.transport);
         self.rosters.link_up(peer, &mut self.transport);
+        self.inits.link_up(peer, &mut self.transport);
         self.peer_facts.link_up(peer, &self.raft, &mut self.transport);
         self.state.quota.link_up(peer, self.now, self.settings.election_timeout, &mut self.transport);
         self.state.clock.on_link_up();
@@ -96,6 +97,7 @@ impl Engine {
             self.raft.link_broke(peer);
         }
         self.rosters.link_down(peer);
+        self.inits.link_down(peer);
         self.peer_facts.link_down(peer);
         self.admin.link_down(peer);
         self.slow_leaders.link_down(peer);

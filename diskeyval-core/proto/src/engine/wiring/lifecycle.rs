@@ -95,7 +95,8 @@ impl Engine {
             transport: Transport::new(settings, incarnation, boot, prng.fork()),
             state: State::new(&settings.limits),
             requests: PendingRequests::new(settings),
-            bootstrap: Bootstrap::new(settings.founding_grace),
+            bootstrap: Bootstrap::new(settings),
+            inits: Default::default(),
             autopilot: Autopilot::new(settings),
             observer: Default::default(),
             decisions: VecDeque::new(),
@@ -306,6 +307,7 @@ impl Engine {
         self.snapshots.close(refusal, &mut self.requests);
         self.admin.close(refusal, &mut self.requests);
         let doubt = fault.map_or(Doubt::Stopped, |fault| Doubt::Halted(fault.clone()));
+        self.inits.close(refusal, &doubt, &mut self.requests);
         self.recovery.close(Error::Unknown(doubt), &mut self.requests);
     }
 

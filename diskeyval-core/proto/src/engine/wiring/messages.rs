@@ -164,6 +164,7 @@ impl Engine {
                 self.autopilot.on_progress(parts!(self), from);
             }
             Service::Roster(roster) => self.rosters.record_roster(from, roster),
+            Service::Init(intent) => self.on_peer_intent(from, intent),
             Service::NoSuccessor => {}
             Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
             Service::Echo => self.slow_leaders.on_echo(from, self.now),

@@ -6,6 +6,7 @@
 use crate::bootstrap::BootstrapStatus;
 use crate::engine::Engine;
 use crate::engine::parts::parts;
+use crate::io::{Effect, Event};
 use crate::transport::PeerState;
 
 impl Engine {
@@ -19,15 +20,26 @@ impl Engine {
 
     #[cold]
     fn allow_or_forbid_bootstrap(&mut self) {
-        let status = self.bootstrap.check(self.now, self.transport.peers());
+        let status = self.bootstrap_status();
         if self.has_peer_in_other_cluster() {
             // Our genesis is uncommitted, and that of the peer is committed, so drop ours.
             self.raft.drop_bootstrap();
         }
         // A node that was reset may have belonged to a cluster before, and one that joins expects an existing cluster.
-        let may_bootstrap =
-            status == BootstrapStatus::Allowed && !self.admission.is_reset && !self.settings.joins;
-        self.raft.allow_bootstrap(may_bootstrap);
+        let is_blank = !self.admission.is_reset && !self.settings.joins;
+        self.raft.allow_bootstrap(is_blank && status == BootstrapStatus::Allowed);
+        if let BootstrapStatus::NeedsInit(why) = status
+            && is_blank
+            && self.bootstrap.has_searched(self.now)
+            && !core::mem::replace(&mut self.inits.is_need_reported, true)
+        {
+            self.effects.push_back(Effect::Event(Event::Obstacle { why }));
+        }
+    }
+
+    /// Returns what the bootstrap of fixed members waits for.
+    pub(super) fn bootstrap_status(&self) -> BootstrapStatus {
+        self.bootstrap.check(self.now, self.transport.peers(), self.inits.is_asked_anywhere())
     }
 
     /// Returns `true` if the log has a genesis (the first entry, with the cluster id), and a peer belongs to another cluster.

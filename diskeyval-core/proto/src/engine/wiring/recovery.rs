@@ -180,6 +180,9 @@ impl Engine {
         match restored {
             Ok((snapshot, report)) => {
                 self.observer.abandon_feed(parts!(self));
+                // No other cluster may admit this node while it writes the backup.
+                self.transport.close_all(&CloseReason::Starting);
+                self.deliver_all();
                 self.recovery.begin(asker, deadline, Some(report));
                 self.install(snapshot);
             }

@@ -94,7 +94,7 @@ impl Engine {
         self.own.incarnation = incarnation;
         self.raft = Raft::new(settings, incarnation, prng.fork());
         self.state.kv = Machine::default();
-        self.bootstrap = Bootstrap::new(settings.founding_grace);
+        self.bootstrap = Bootstrap::new(settings);
         self.snapshots = Snapshots::new(settings);
         self.snapshots.wake(self.now);
         self.reported.restart();

@@ -329,7 +329,7 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
     if engine.admission.is_reset {
         return Standing::Waiting(RESET.into());
     }
-    match engine.bootstrap.check(engine.now, engine.transport.peers()) {
+    match engine.bootstrap_status() {
         BootstrapStatus::Allowed => {
             let (troubles, _) = troubles(engine);
             let missing = if troubles.is_empty() {
@@ -341,7 +341,9 @@ pub(in crate::engine) fn standing(engine: &Engine) -> Standing {
                 "ready to bootstrap the cluster; waiting for a majority{missing}"
             ))
         }
-        BootstrapStatus::Wait(why) | BootstrapStatus::Disagreement(why) => Standing::Founding(why),
+        BootstrapStatus::Wait(why) | BootstrapStatus::NeedsInit(why) | BootstrapStatus::Disagreement(why) => {
+            Standing::Founding(why)
+        }
         BootstrapStatus::Exists(by) => {
             Standing::Waiting(alloc::format!("the cluster exists already (says {by}), and {NOT_ADMITTED}"))
         }

@@ -154,7 +154,7 @@ fn recover_where(
 /// Starts a node with its former peers, and runs it for a while. Returns `None` if its files are damaged.
 fn start(folder: &mut Folder, most: usize) -> Option<Engine> {
     let config = Config::new("n1").and_then(|config| config.peer("n2", "n2", 1)?.peer("n3", "n3", 1));
-    let settings = config.expect("good names").persist("its disk").validate().expect("good");
+    let settings = config.expect("good names").persist("its disk").bootstrap().validate().expect("good");
     let mut node = Node::new(settings.with_small_segments(), core::mem::take(folder), 11);
     node.left = most;
     node.settle();

@@ -87,6 +87,8 @@ fn inputs(version: u16) -> Vec<Input> {
         ask((101, Request::Unlock(5, "k".into(), 6))),
         ask((102, Request::Batch(chained))),
     ];
+    let backup = Box::new(crate::internal::fixtures::empty_backup(crate::types::Term(3)));
+    let inits = [ask((105, Request::Init)), ask((106, Request::InitFrom { backup }))];
     others
         .into_iter()
         .chain((1..).zip(requests).map(ask))
@@ -100,11 +102,13 @@ fn inputs(version: u16) -> Vec<Input> {
                 .filter(|_| version >= 4),
         )
         .chain((version >= 6).then_some(Input::MemoryLimit(8)))
+        .chain(inits.into_iter().filter(|_| version >= 7))
         .collect()
 }
 
 fn settings_of(version: u16) -> Settings {
     let mut settings = settings();
+    settings.bootstraps = version < 7;
     if version >= 5 {
         settings.discovery = Config::discover("nodes:8050").expect("a name").discovery;
         settings.discovery.iter_mut().for_each(|it| it.stop_grace = Some(Duration::from_secs(60)));

@@ -18,6 +18,7 @@ impl World {
         let own = own_name(name);
         let mut config = Config::new(own).expect("a good name").listen(own, self.node(name).port);
         config.join = self.node(name).joins;
+        config.bootstrap = true;
         for member in self.node(name).members.clone() {
             if member != own {
                 config = config.peer(&member, &member, 1).expect("a good name");
@@ -41,6 +42,7 @@ impl World {
                 "max_clock_drift" => config.max_clock_drift = Some(u32::try_from(*value).expect("small")),
                 "max_key" => config.limits.max_key = *value,
                 "applies_later" => applies_later = *value > 0,
+                "bootstrap" => config.bootstrap = *value > 0,
                 "hold_level" => config.hold_level = *value > 0,
                 "election_timeout" => config.election_timeout = Duration::from_millis(*value as u64),
                 "heartbeat" => config.heartbeat = Duration::from_millis(*value as u64),

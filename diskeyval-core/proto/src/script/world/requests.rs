@@ -158,6 +158,10 @@ impl World {
         self.ask(name, Request::ChangeMembers { change });
     }
 
+    pub(crate) fn init(&mut self, name: &str) {
+        self.ask(name, Request::Init);
+    }
+
     pub(crate) fn recover(&mut self, name: &str) {
         self.ask(name, Request::Recover);
     }

@@ -56,6 +56,7 @@ pub fn without_cluster(config: &Config) -> Result<Config, ConfigError> {
         cluster: CLUSTER.into(),
         advertise: None,
         join: false,
+        bootstrap: true,
         tls_from: None,
         tls: None,
         tls_files: None,

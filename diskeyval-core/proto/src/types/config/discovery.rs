@@ -191,13 +191,18 @@ impl Config {
         self
     }
 
-    /// Declares that the directory does not outlive this replica ([`Discovery::temporary`]). Without `discovery`, the node only logs a
-    /// warning.
+    /// Declares that the data need not outlive this node ([`temporary`](Config::temporary), [`Discovery::temporary`]).
     #[doc(alias = "ephemeral")]
     #[must_use]
     pub fn temporary(mut self) -> Config {
-        self.warn_without_discovery("temporary");
-        self.discovery.iter_mut().for_each(|discovery| discovery.temporary = true);
+        self.set_temporary();
         self
+    }
+
+    pub(super) fn set_temporary(&mut self) {
+        match &mut self.discovery {
+            Some(discovery) => discovery.temporary = true,
+            None => self.temporary = true,
+        }
     }
 }

@@ -104,7 +104,7 @@ mod tests {
         });
         assert_warns("a directory called ~", |config, _| config.record = Some("~/recordings".into()));
         let fixed = Config::new("n1").expect("a name");
-        assert_eq!(fixed.clone().zone("a").temporary().warnings.len(), 2);
+        assert_eq!(fixed.clone().zone("a").temporary().warnings.len(), 1);
         assert_eq!(fixed.alone().zone("a").temporary().warnings, [""; 0]);
     }
 

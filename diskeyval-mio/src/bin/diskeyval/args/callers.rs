@@ -114,9 +114,9 @@ pub(crate) struct CtlArgs {
     #[arg(long, value_name = "PATH")]
     pub(crate) control: Option<PathBuf>,
 
-    /// Give up after so long without a sign of life from the node. A command that the node works on may take longer
-    #[arg(long, value_name = "TIME", default_value = "5s", value_parser = patience)]
-    pub(crate) timeout_ms: Duration,
+    /// Give up after so long without a sign of life from the node. A command that the node works on may take longer, except `init` [default: 5s, and 60s for `init`]
+    #[arg(long, value_name = "TIME", value_parser = patience)]
+    pub(crate) timeout_ms: Option<Duration>,
 
     /// The command. Without one, there is a prompt, or each line of stdin is one
     #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]

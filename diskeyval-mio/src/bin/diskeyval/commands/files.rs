@@ -32,6 +32,7 @@ pub(super) fn run(target: &mut dyn Target, command: &CallerCommand, source: Sour
             import::write(target, &[Pair { key: key.clone(), value, seconds: None }])?
                 .map_or_else(|answer| answer, |revision| format!("ok {revision}"))
         }
+        CallerCommand::InitFrom { file } => target.init_from(&mut open(file, source)?.into_reader(), file)?,
         CallerCommand::Import { file, is_literal } => import::run(target, file, *is_literal, None, source)?,
         CallerCommand::ImportBetween { file, after, until, is_dry_run } => {
             import::run(target, file, false, Some(Between::new(*after, *until, *is_dry_run)?), source)?
@@ -100,7 +101,7 @@ fn read_value(input: impl Read, file: &str) -> Result<Vec<u8>, Failure> {
     }
 }
 
-pub(super) fn unreadable(file: &str, error: &io::Error) -> Failure {
+pub(crate) fn unreadable(file: &str, error: &io::Error) -> Failure {
     Failure::input(format!("cannot read {file}: {}; check the path", io_error_text(error)))
 }
 

@@ -1,7 +1,11 @@
 //! A node or client of this process as the target of commands.
 
+use std::io::Read;
+
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Call, CallerCommand, Operate, Piece, Stream, locate_copy};
+use diskeyval_host::command::{
+    Call, CallerCommand, Operate, Piece, Stream, answer_init, locate_copy, not_for_clients,
+};
 
 use super::{Answer, Target};
 use crate::exit::Failure;
@@ -30,6 +34,13 @@ impl Target for InProcess<'_> {
 
     fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure> {
         Ok(locate_copy(self.node, prefix))
+    }
+
+    fn init_from(&mut self, backup: &mut dyn Read, _: &str) -> Result<String, Failure> {
+        Ok(match self.node.is_client() {
+            true => not_for_clients().to_string(),
+            false => answer_init(self.node, Some(backup), None, &|| true),
+        })
     }
 
     fn note_backup(&mut self) {

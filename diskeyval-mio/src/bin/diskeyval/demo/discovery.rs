@@ -80,7 +80,7 @@ fn play(args: &DemoArgs, hosts: &File) -> Result<(), Failure> {
     let file = args.history.as_ref().map(File::create).transpose().map_err(cannot_write)?;
     let mut platform = Platform::new(Program::Node, hosts, interrupt).map_err(Failure::failed)?;
     say(format_args!(
-        "Each replica runs: diskeyval node --discover {} --secret-file secret --data DIR",
+        "Each replica runs: diskeyval node --discover {} --secret-file secret --data DIR --bootstrap",
         platform.name()
     ));
     platform.scale_to(3).map_err(Failure::failed)?;

@@ -9,6 +9,7 @@ mod clients;
 mod events;
 mod expiry;
 mod history;
+mod init;
 mod leaders;
 mod likeness;
 mod lives;
@@ -313,8 +314,13 @@ pub(super) const CASES: &[Case] = &[
     ),
     case(
         "backups",
-        "A backup under load is the state at exactly one revision; a node can be restored from it, and a memory-only cluster can load it.",
+        "A backup under load is the state at exactly one revision; a node can be restored from it, and a waiting replica can start a cluster from it.",
         ranges::backups,
+    ),
+    case(
+        "init",
+        "Members with directories serve nothing before `init`, which needs all of them, and changes nothing in a cluster.",
+        init::members_wait_for_init,
     ),
     // Events.
     case(

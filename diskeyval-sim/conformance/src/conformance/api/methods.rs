@@ -13,6 +13,8 @@
 macro_rules! api_methods {
     (Node $then:ident $($with:tt)*) => { $crate::api_methods! { Store Node $then $($with)* { self Node
         async backup(&self, read: Read) -> Result<BackupStream, Error>;
+        async init(&self) -> Result<bool, Error>;
+        async init_from(&self, backup: Backup) -> Result<Recovery, Error>;
         fn record(&self) -> Option<FlightRecording>;
         async snapshot(&self) -> Result<u64, Error>;
         fn events(&self) -> Result<Events, TooManyWatchers>;
@@ -95,7 +97,6 @@ macro_rules! api_methods {
         async is_empty(&self) -> Result<bool, Error>;
         async watch(&self, watch: Watch) -> Result<Watcher, Error>;
         async watch_prefix(&self, prefix: Bytes) -> Result<Watcher, Error>;
-        async load(&self, backup: Backup) -> Result<usize, Error> = self.0.load(&backup);
         fn metrics(&self) -> Metrics;
         async status(&self) -> Result<Status, Error>;
         async readiness(&self) -> Result<(), Error>;

@@ -48,7 +48,8 @@ pub(super) fn volume_is_measured(start: Start<'_>) {
 fn pair(start: Start<'_>) -> [Running; 2] {
     let ports = [(); 2].map(|()| free_address().port());
     let config = |(own, other): (usize, usize)| {
-        let config = Config::new(&format!("n{own}")).expect("a good name").listen("127.0.0.1", ports[own]);
+        let config =
+            Config::new(&format!("n{own}")).expect("a good name").listen("127.0.0.1", ports[own]).bootstrap();
         config.peer(&format!("n{other}"), "127.0.0.1", ports[other]).expect("a good peer").secret(SECRET)
     };
     [(0, 1), (1, 0)].map(config).map(start).map(Running::serving)

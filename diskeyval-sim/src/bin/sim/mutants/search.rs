@@ -18,14 +18,15 @@ use crate::args::SeedsToTry;
 use crate::exit::{Failure, say};
 use crate::hunt::{SEARCHED, in_parts};
 
-/// The kinds of seeds: standard runs, runs under load, with programs, with discovery, under pressure, and with stops.
-const KINDS: [Range<u64>; 6] = [
+/// The kinds of seeds: standard runs, runs under load, with programs, with discovery, under pressure, with stops, and with `init`.
+const KINDS: [Range<u64>; 7] = [
     0..FIRST_UNDER_LOAD,
     FIRST_UNDER_LOAD..procedures::FIRST,
     procedures::FIRST..2 * procedures::FIRST,
     replicas::SEEDS,
     replicas::SEEDS.end..replicas::SEEDS.end + (1 << 60),
     replicas::SEEDS.end + (1 << 60)..replicas::SEEDS.end + (2 << 60),
+    replicas::SEEDS.end + (2 << 60)..replicas::SEEDS.end + (3 << 60),
 ];
 
 /// A space is given up after so many of its cases have failed without the mutant, too.

@@ -42,11 +42,13 @@ pub(crate) enum Scenario {
     OrderlyRestart,
     Handover,
     SlowCopy,
+    /// An operator starts the cluster, also after all volumes were lost.
+    Init,
 }
 
 impl Scenario {
     /// All scenarios, with their names in schedules.
-    pub(crate) const ALL: [(Scenario, &'static str); 30] = [
+    pub(crate) const ALL: [(Scenario, &'static str); 31] = [
         (Scenario::Steady, "steady"),
         (Scenario::Founding, "founding"),
         (Scenario::BadName, "bad-name"),
@@ -77,6 +79,7 @@ impl Scenario {
         (Scenario::OrderlyRestart, "orderly-restart"),
         (Scenario::Handover, "handover"),
         (Scenario::SlowCopy, "slow-copy"),
+        (Scenario::Init, "init"),
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -86,7 +89,7 @@ impl Scenario {
     /// Returns whether the replicas may rightly found a second cluster. A program that runs all the time would see both.
     pub(crate) fn may_found_twice(self, is_in_memory: bool) -> bool {
         match self {
-            Scenario::CopiesAndEnvironments | Scenario::RestoredCopy => true,
+            Scenario::CopiesAndEnvironments | Scenario::RestoredCopy | Scenario::Init => true,
             Scenario::RestartAll | Scenario::VanishedCluster => is_in_memory,
             _ => false,
         }

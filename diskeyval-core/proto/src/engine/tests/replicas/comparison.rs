@@ -86,7 +86,9 @@ fn request_after(request: &Request, answer: Answer, after: Position) -> Option<(
                 Request::Restore { backup: Box::new(reader.finish().expect("it is whole")), above: 0 },
             )
         }
-        Request::Restore { .. } => ("Watch", Request::Watch { range, after, with_keys: false }),
+        Request::Restore { backup, .. } => ("InitFrom", Request::InitFrom { backup: backup.clone() }),
+        Request::InitFrom { .. } => ("Init", Request::Init),
+        Request::Init => ("Watch", Request::Watch { range, after, with_keys: false }),
         Request::Watch { .. } => ("Journal", Request::Journal(None)),
         Request::Journal(_) => ("Snapshot", Request::Snapshot),
         Request::Snapshot => ("TransferLeadership", Request::TransferLeadership { to: Some(id("nobody")) }),

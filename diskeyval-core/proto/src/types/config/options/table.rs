@@ -32,11 +32,13 @@ pub static OPTIONS: &[(&str, &[NodeOption])] = options! { |config, text|
             => discover(config, text)?;
         "zone NAME": "The failure domain of this replica. Voters are spread over the zones"
             => discovery(config)?.zone = Some(label(text)?);
-        "temporary": "The directory does not outlive this replica, which so leaves when it ends"
-            => discovery(config)?.temporary = true;
+        "temporary": "The data need not outlive this node, so it needs no directory. With discovery, it leaves when it ends"
+            => config.set_temporary();
         "voters N": "The number of voters [default: 3]"
             => discovery(config)?.voters = number(text)?;
-        "no-founding": "Never found a cluster, only join one"
+        "bootstrap": "Start an empty cluster without `ctl init`, also after a loss of all data. Only for tests and throwaway clusters"
+            => config.bootstrap = true;
+        "no-founding": "Never found a cluster, only join one. `ctl init` is refused"
             => config.join = true;
         "replace-after-ms TIME": "How long a member may be silent before it is replaced [default: 10s]"
             => discovery(config)?.replace_after = time(text)?;

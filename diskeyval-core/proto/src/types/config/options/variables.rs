@@ -235,7 +235,7 @@ impl Config {
             let why = [&[why.into()], &variables.warnings()[..]].concat().join(". ");
             return Err(ConfigError::BadVariable { name: name_of("discover"), why });
         }
-        Ok(Config { variables, ..config })
+        Ok(Config { variables, is_from_operator: true, ..config })
     }
 }
 

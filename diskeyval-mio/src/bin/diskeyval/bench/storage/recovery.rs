@@ -26,7 +26,7 @@ fn failed(error: &Error) -> Failure {
 /// Returns the configuration of a single node with files below `data`.
 fn config(data: &Path, keys: u64) -> Result<Config, Failure> {
     let authority = Authority::new("diskeyval bench").map_err(Failure::failed)?;
-    let config = Config::new("node-1").map_err(Failure::failed)?.listen("127.0.0.1", 0);
+    let config = Config::new("node-1").map_err(Failure::failed)?.listen("127.0.0.1", 0).bootstrap();
     let issued = authority.issue_node(&config.node_id).map_err(Failure::failed)?;
     let config = config.tls(&issued.cert_pem, &issued.key_pem, authority.cert_pem());
     let mut config = durable(config, data);

@@ -185,6 +185,7 @@ impl Platform {
         }
         command
             .env("DISKEYVAL_DISCOVER", self.name())
+            .env("DISKEYVAL_BOOTSTRAP", "true")
             .env("DISKEYVAL_SECRET_FILE", self.dir.path().join("secret"));
         // All share one machine, so none can listen on all addresses.
         command

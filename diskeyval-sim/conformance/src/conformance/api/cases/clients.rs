@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use diskeyval_core::host::certs::{Authority, Issued};
-use diskeyval_core::host::{Added, Swap, WatchEvent, read_backup, save_backup};
+use diskeyval_core::host::{Added, Swap, WatchEvent};
 use diskeyval_core::{
     Batch, ClientAccess, ClientConfig, Expect, Expiry, KeyRange, Op, Outcome, Read, Refusal, Scan, Tls,
 };
@@ -86,10 +86,6 @@ pub(super) fn outside(fixture: &Fixture<'_>) {
     let view = client.view_with(Read::Linearizable).expect("read");
     assert_eq!((view.len(), view.get(b"c").is_some()), (client.len().expect("read"), true));
     assert!(!client.is_empty().expect("read") && client.view().expect("read").len() <= view.len());
-    let file = cluster.fixture.dir("backup");
-    save_backup(cluster.nodes[0].backup(Read::Linearizable).expect("read"), &file).expect("written");
-    let backup = read_backup(&file).expect("a backup");
-    assert!(matches!(refused(client.load(backup)), Refusal::NotEmpty { .. }));
 
     let mut watcher = client.watch(KeyRange::one("a")).expect("watched");
     let mut present = client.watch_prefix("a").expect("watched");

@@ -2,8 +2,7 @@
 
 mod scripts;
 
-use diskeyval_core::host::{read_backup, save_backup};
-use diskeyval_core::{ClientAccess, Read};
+use diskeyval_core::ClientAccess;
 
 use super::super::fixture::{Fixture, end_all};
 use super::clients::Cluster;
@@ -63,7 +62,7 @@ const DIFFERENCES: &[Difference] = &[
         "The function runs again for each round trip that fetches keys",
     ),
     Difference(
-        &[Method::view, Method::view_with, Method::len, Method::is_empty, Method::load],
+        &[Method::view, Method::view_with, Method::len, Method::is_empty],
         Who::WithPrefix,
         "ByNode",
         "A client with a prefix is refused, since these read all keys. Use `scan`, `count` or `mirror`",
@@ -87,9 +86,7 @@ pub(super) fn clients_are_like_nodes(fixture: &Fixture<'_>) {
     let rule = |name, prefix: &str| ClientAccess::to_write(name).expect("a good name").prefix(prefix);
     let lock = format!("lock/{}/{LOCK}/", LOCK.len());
     let cluster = Cluster::new(fixture, &[rule("all", ""), rule("app", "app/"), rule("app", &lock)]);
-    let (node, file) = (&cluster.nodes[0], fixture.dir("backup"));
-    save_backup(node.backup(Read::Linearizable).expect("read"), &file).expect("written");
-    let given = |prefix| Given { prefix, backup: read_backup(&file).expect("a backup") };
+    let (node, given) = (&cluster.nodes[0], |prefix| Given { prefix });
     // These end the store.
     let last = [Method::register, Method::stop, Method::ended, Method::end];
     let methods = Method::ALL.iter().filter(|method| !last.contains(method)).chain(&last);

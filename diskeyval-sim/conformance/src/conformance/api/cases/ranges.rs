@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::host::{BackupError, TypedUpdate, Watch, WatchEvent, read_backup, restore, save_backup};
-use diskeyval_core::{Error, Expiry, KeyRange, Position, Read, Refusal, Scan, Update};
+use diskeyval_core::{Discovery, Error, Expiry, KeyRange, Position, Read, Refusal, Scan, Update};
 
 use super::super::AGES;
 use super::super::calls::{Node, Parcel, Watcher};
 use super::super::fixture::{Fixture, end_all, id, refused, set, until};
+use crate::processes::free_address;
 
 /// Returns the next `n` updates.
 fn updates(watcher: &mut Watcher, n: usize) -> Vec<Update> {
@@ -284,19 +285,26 @@ pub(super) fn backups(fixture: &Fixture<'_>) {
     let node = fixture.alone(fixture.durable("n1"));
     assert_eq!(pairs(&node.view().expect("it runs")), state);
     assert!(node.set("a", "new").expect("committed").revision > restored.revision);
-    assert!(matches!(refused(node.load(backup.clone())), Refusal::NotEmpty { keys: 2 }));
     node.end();
 
-    let empty = fixture.alone(fixture.config("n2"));
-    assert_eq!(empty.load(backup), Ok(2));
-    let values = |state: BTreeMap<Bytes, (Bytes, u64)>| -> Vec<_> {
-        state.into_iter().map(|(key, (value, _))| (key, value)).collect()
-    };
-    assert_eq!(values(pairs(&empty.view().expect("it runs"))), values(state));
-    time_since_a_backup_counts(fixture, &empty);
+    let replica = waiting_replica(fixture);
+    assert!(replica.init_from(backup.clone()).expect("restored").revision > revision);
+    assert_eq!(pairs(&replica.view().expect("it serves")), state);
+    assert!(matches!(refused(replica.init_from(backup)), Refusal::NotInitialized { .. }));
+    time_since_a_backup_counts(fixture, &replica);
 }
 
-/// Backs a node up, and ends it. The backup is restored and loaded as if two hours had passed.
+/// Starts the only replica of a name, which waits for `init`.
+fn waiting_replica(fixture: &Fixture<'_>) -> Node {
+    let port = free_address().port();
+    let mut config = fixture.config("n2").listen("127.0.0.1", port);
+    let mut discovery = Discovery::at(&format!("127.0.0.1:{port}")).expect("an address");
+    discovery.voters = 1;
+    (config.discovery, config.bootstrap) = (Some(discovery), false);
+    fixture.start(config)
+}
+
+/// Backs a node up, and ends it. The backup is restored in both ways, as if two hours had passed.
 fn time_since_a_backup_counts(fixture: &Fixture<'_>, node: &Node) {
     const HOUR: Duration = Duration::from_secs(3600);
     for (key, hours) in [("expired", 1), ("lives", 10)] {
@@ -313,9 +321,9 @@ fn time_since_a_backup_counts(fixture: &Fixture<'_>, node: &Node) {
     let backup = saved(stream, "earlier.dkv");
 
     restore(backup.clone(), fixture.dir("n3"), id("n3"), 0).expect("restored");
-    let (restored, loaded) = (fixture.alone(fixture.durable("n3")), fixture.alone(fixture.config("n2")));
-    assert_eq!(loaded.load(backup), Ok(3));
-    for node in [restored, loaded] {
+    let (restored, replica) = (fixture.alone(fixture.durable("n3")), waiting_replica(fixture));
+    replica.init_from(backup).expect("restored");
+    for node in [restored, replica] {
         let view = node.view().expect("it runs");
         let left = view.expires_in(b"lives").expect("it expires");
         assert!(

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::host::{Added, Swap, Transaction, WatchEvent};
-use diskeyval_core::{Backup, Batch, Error, Expect, Expiry, KeyRange, Op, Read, Scan, Tls, View};
+use diskeyval_core::{Batch, Error, Expect, Expiry, KeyRange, Op, Read, Scan, Tls, View};
 
 use super::super::super::AGES;
 use super::super::super::calls::{
@@ -21,7 +21,6 @@ pub(super) const LOCK: &str = "job";
 pub(super) struct Given {
     /// The beginning of its keys.
     pub(super) prefix: &'static str,
-    pub(super) backup: Backup,
 }
 
 fn show(result: impl std::fmt::Debug) -> String {
@@ -176,7 +175,6 @@ macro_rules! scripts {
                         let is_it = |event| matches!(event, WatchEvent::Update(diskeyval_core::Update { key, .. }) if key == k());
                         show(watchers.each_mut().map(|watcher| watcher.next_timeout(AGES).map(is_it)))
                     }
-                    Method::load => show(store.load(given.backup.clone())?),
                     Method::metrics => {
                         let before = store.metrics().proposals_received;
                         put()?;
@@ -259,6 +257,8 @@ macro_rules! scripts {
                     | Method::members
                     // No rule lets a client change the members.
                     | Method::leave
+                    | Method::init
+                    | Method::init_from
                     | Method::transfer_leadership
                     | Method::reconfigure
                     | Method::add_learner

@@ -1,0 +1,59 @@
+//! The calls that start a new cluster.
+
+use std::time::Duration;
+
+use diskeyval_proto::{Backup, Doubt, Error, Instant, Recovery, Request};
+
+use super::{Handle, Pending, answered};
+use crate::clock::since_1970;
+use crate::disk::recover::warn_if_ahead;
+
+/// The default time limit. Replicas that have just started need 10 s of it, and their names may take 30 s to list them.
+pub(crate) const INIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Wakes the driver when it is dropped, so that the engine learns at once of a request that was dropped before.
+struct Waking<'h>(&'h Handle);
+
+impl Drop for Waking<'_> {
+    fn drop(&mut self) {
+        drop(self.0.status());
+    }
+}
+
+impl Handle {
+    /// Permits a new, empty cluster, and waits until it serves. Returns `false` if there is one already.
+    pub async fn init(&self) -> Result<bool, Error> {
+        let handle = self.with_default_timeout(INIT_TIMEOUT);
+        let end = handle.deadline();
+        let is_new = self.withdrawn_on_drop(handle.ask(Request::Init, answered!(Initialized))).await?;
+        if is_new {
+            self.wait_for_new_cluster(end).await?;
+        }
+        Ok(is_new)
+    }
+
+    /// Starts a new cluster with the keys of a backup, and waits until it serves.
+    pub async fn init_from(&self, backup: Backup) -> Result<Recovery, Error> {
+        let handle = self.with_default_timeout(INIT_TIMEOUT);
+        let (end, date) = (handle.deadline(), since_1970());
+        let request = Request::InitFrom { backup: Box::new(backup.as_of(date)) };
+        let recovery = self.withdrawn_on_drop(handle.ask(request, answered!(Recovered))).await?;
+        warn_if_ahead(&recovery, date);
+        self.wait_for_new_cluster(end).await.map(|()| recovery)
+    }
+
+    async fn withdrawn_on_drop<T>(&self, answer: Pending<T>) -> Result<T, Error> {
+        let _waking = Waking(self);
+        answer.await
+    }
+
+    /// The cluster exists, so no failure is a refusal any more.
+    async fn wait_for_new_cluster(&self, end: Instant) -> Result<(), Error> {
+        self.wait_serving(end.since(self.now())).await.map_err(|error| {
+            let Error::Refused(why) = &error else { return error };
+            Error::Unknown(Doubt::Deadline {
+                why: format!("the cluster has started, but this node does not serve yet: {why}"),
+            })
+        })
+    }
+}

@@ -1,0 +1,39 @@
+//! `init`: starts a new cluster, empty or from a backup.
+
+use std::io::Read;
+use std::path::Path;
+use std::time::Duration;
+
+use diskeyval_proto::Error;
+
+use super::{Arguments, Awaited, Operate, Response, error_reply, text};
+use crate::api::handle::INIT_TIMEOUT;
+use crate::disk::backup::read_backup_from;
+
+pub(super) fn init(
+    node: &dyn Operate,
+    _: &Arguments,
+    is_caller_waiting: Awaited<'_>,
+) -> Result<Response, Error> {
+    Ok(answer_init(node, None, None, is_caller_waiting).into())
+}
+
+/// Carries out `init`, with the bytes of a backup if there is one, and returns the answer. Without a `timeout`, it waits for 60 s.
+pub fn answer_init(
+    node: &dyn Operate,
+    backup: Option<&mut dyn Read>,
+    timeout: Option<Duration>,
+    is_caller_waiting: Awaited<'_>,
+) -> String {
+    let timeout = timeout.unwrap_or(INIT_TIMEOUT);
+    let answer = match backup.map(|bytes| read_backup_from(bytes, Path::new("the backup"))) {
+        None => {
+            node.init(timeout, is_caller_waiting).map(|is_new| if is_new { "ok" } else { "exists" }.into())
+        }
+        Some(Ok(backup)) => {
+            node.init_from(backup, timeout, is_caller_waiting).map(|revision| format!("ok {revision}"))
+        }
+        Some(Err(error)) => Ok(error_reply(&error.to_string())),
+    };
+    answer.unwrap_or_else(|error| text::one_line(&error.to_string()))
+}

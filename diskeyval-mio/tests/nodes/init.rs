@@ -1,0 +1,286 @@
+//! How a cluster starts with the default options, at first and after a loss of volumes.
+
+use std::fs;
+use std::process::{Output, Stdio};
+use std::time::Duration;
+
+use diskeyval_mio::{Client, ClientConfig, Config, ConfigError, StartError};
+use rustix::process::Signal;
+
+use crate::common::replicas::{replica_of, scratch, settle};
+use crate::common::*;
+
+/// Three nodes without `bootstrap`, with short grace periods: a silent member would be left out after a second.
+struct Cluster {
+    dir: Scratch,
+    ports: [u16; 3],
+    has_discovery: bool,
+}
+
+impl Cluster {
+    fn new(has_discovery: bool) -> Cluster {
+        Cluster { dir: scratch(), ports: ports(), has_discovery }
+    }
+
+    fn data(&self, which: usize) -> String {
+        self.dir.file(NAMES[which])
+    }
+
+    fn start_with(&self, which: usize, more: &[&str]) -> Node {
+        if self.has_discovery {
+            return replica_of(with_defaults(), &self.dir, &self.ports, self.ports[which], more);
+        }
+        let mut command = with_defaults();
+        command.args(["node", "--id", NAMES[which], "--listen", &format!("127.0.0.1:{}", self.ports[which])]);
+        for (peer, port) in NAMES.iter().zip(self.ports).filter(|(peer, _)| **peer != NAMES[which]) {
+            command.args(["--peer", &format!("{peer}=127.0.0.1:{port}")]);
+        }
+        Node::of(
+            command
+                .args(["--secret-file", &self.dir.file("secret"), "--founding-grace-ms", "100"])
+                .args(more),
+        )
+    }
+
+    fn start(&self, which: usize) -> Node {
+        self.start_with(which, &["--data", &self.data(which), "--allow-client", "web"])
+    }
+
+    fn start_all(&self) -> [Node; 3] {
+        [0, 1, 2].map(|which| self.start(which))
+    }
+
+    /// Starts the nodes and their cluster, which then has the key `k`.
+    fn founded(&self) -> [Node; 3] {
+        let mut nodes = self.start_all();
+        assert_eq!(self.ctl(1, &["init"]), (0, "ok".into()));
+        nodes[0].set("k", "v");
+        settle(&mut nodes);
+        nodes
+    }
+
+    fn lose(&self, which: usize) {
+        fs::remove_dir_all(self.data(which)).expect("it is there");
+    }
+
+    fn lose_all(&self, nodes: [Node; 3]) -> [Node; 3] {
+        drop(nodes);
+        (0..3).for_each(|which| self.lose(which));
+        self.start_all()
+    }
+
+    fn ctl(&self, which: usize, words: &[&str]) -> (i32, String) {
+        self.ctl_from(Stdio::null(), which, words)
+    }
+
+    fn ctl_from(&self, stdin: impl Into<Stdio>, which: usize, words: &[&str]) -> (i32, String) {
+        let mut command = with_defaults();
+        answer(
+            &command
+                .args(["ctl", "--data", &self.data(which)])
+                .args(words)
+                .stdin(stdin)
+                .output()
+                .expect("it runs"),
+        )
+    }
+
+    #[track_caller]
+    fn refuses(&self, which: usize, words: &[&str], why: &str) {
+        let (code, answer) = self.ctl(which, words);
+        assert!(code == 1 && answer.starts_with("refused: ") && answer.contains(why), "{code}: {answer}");
+    }
+
+    fn client(&self) -> Client {
+        let config = ClientConfig::new("web").expect("a name").secret_file(&self.dir.file("secret"));
+        let config =
+            self.ports.iter().fold(config, |config, port| config.node("127.0.0.1", *port).expect("valid"));
+        Client::connect(config).expect("it starts")
+    }
+}
+
+fn answer(done: &Output) -> (i32, String) {
+    (done.status.code().expect("no signal"), text(&done.stdout).trim_end().into())
+}
+
+/// Returns the token of a lock that was taken and released.
+fn token(client: &Client) -> u64 {
+    let mut token = None;
+    until("the client gets a lock", || {
+        token = client
+            .lock_timeout("job", Duration::from_secs(2), PATIENCE)
+            .ok()
+            .flatten()
+            .map(|lock| lock.token());
+        token.is_some()
+    });
+    token.expect("just looked")
+}
+
+/// Checks that a node names `init` in its log, its errors and `health`. Each of the two answers takes longer than the grace period.
+fn waits_for_init(node: &mut Node) {
+    node.error_with("diskeyval ctl init");
+    node.refuses("set k v", "diskeyval ctl init");
+    let health = node.ask("health");
+    assert!(
+        health.starts_with("unhealthy: ")
+            && health.contains("diskeyval ctl init")
+            && health.contains("backup"),
+        "{health}"
+    );
+}
+
+#[test]
+fn a_cluster_needs_init_once_and_never_while_it_has_data() {
+    for has_discovery in [false, true] {
+        let cluster = Cluster::new(has_discovery);
+        let nodes = cluster.founded();
+        assert_eq!(
+            [0, 1, 2].map(|which| cluster.ctl(which, &["init"])),
+            [(); 3].map(|()| (0, "exists".into()))
+        );
+
+        drop(nodes);
+        let mut nodes = cluster.start_all();
+        settle(&mut nodes);
+        nodes[2].ends_on(Signal::TERM);
+        cluster.lose(2);
+        nodes[2] = cluster.start(2);
+        assert_eq!(cluster.ctl(2, &["init"]), (0, "exists".into()));
+        until("the new volume has the key", || nodes[2].ask("get k") == "value v");
+
+        let mut nodes = cluster.lose_all(nodes);
+        waits_for_init(&mut nodes[0]);
+    }
+}
+
+#[test]
+fn after_a_total_loss_a_backup_returns_the_keys_and_a_running_client_gets_higher_tokens() {
+    let cluster = Cluster::new(true);
+    let (nodes, client, backup) = (cluster.founded(), cluster.client(), cluster.dir.file("backup.dkv"));
+    // The backup takes several chunks.
+    client
+        .set(
+            "large",
+            (0..200_000_u32).flat_map(|n| n.wrapping_mul(2_654_435_761).to_le_bytes()).collect::<Vec<u8>>(),
+        )
+        .expect("committed");
+    assert_eq!(cluster.ctl(0, &["backup", &backup]).0, 0);
+    cluster.refuses(0, &["init", &backup], "there is a cluster already");
+    let first = token(&client);
+
+    let mut nodes = cluster.lose_all(nodes);
+    let damaged = cluster.dir.file("damaged.dkv");
+    fs::write(&damaged, b"shutdown\n".repeat(100_000)).expect("a file");
+    assert_eq!(cluster.ctl(2, &["init", &damaged]).0, 2);
+    let (code, answer) = cluster.ctl_from(fs::File::open(&backup).expect("a file"), 2, &["init", "-"]);
+    assert!(code == 0 && answer.starts_with("ok "), "{answer}");
+    settle(&mut nodes);
+    assert_eq!(nodes[0].ask("get k"), "value v");
+    let second = token(&client);
+    assert!(second > first && client.exists("large") == Ok(true), "{first}, then {second}");
+
+    // Without a backup, an empty one raises the tokens.
+    let mut nodes = cluster.lose_all(nodes);
+    let empty = cluster.dir.file("empty.dkv");
+    assert!(
+        Node::of(with_defaults().args(["node", "--alone"])).ask(format!("backup {empty}")).starts_with("ok ")
+    );
+    assert_eq!(cluster.ctl(0, &["init", &empty]).0, 0);
+    settle(&mut nodes);
+    assert_eq!(nodes[1].ask("get k"), "absent");
+    assert!(token(&client) > second);
+}
+
+#[test]
+fn two_empty_members_never_bootstrap_beside_a_third_that_has_the_data() {
+    for absence in ["paused", "cut off", "down"] {
+        let cluster = Cluster::new(false);
+        let [first, second, mut third] = cluster.founded();
+        match absence {
+            "paused" => third.signal(Signal::STOP),
+            _ => drop(third.ends_on(Signal::KILL)),
+        }
+        drop((first, second));
+        if absence == "cut off" {
+            // It runs where the others do not dial, and dials where they are not.
+            third = Cluster { dir: scratch(), ports: ports(), has_discovery: false }
+                .start_with(2, &["--data", &cluster.data(2)]);
+        }
+        (0..2).for_each(|which| cluster.lose(which));
+        let mut empty = [0, 1].map(|which| cluster.start(which));
+        cluster.refuses(0, &["--timeout-ms", "3s", "init"], "waiting for n3");
+        assert!(empty.iter_mut().all(|node| node.json("status")["lastIndex"] == 0), "{absence}");
+
+        // The data is still there, and `recover` needs no `init`.
+        drop(third);
+        let mut third = cluster.start(2);
+        assert_eq!(cluster.ctl(0, &["init"]), (0, "exists".into()));
+        assert!(third.ask("recover --accept-data-loss").starts_with("ok "));
+        until("it serves", || third.ask("get k") == "value v");
+    }
+}
+
+#[test]
+fn members_in_memory_start_without_a_stopped_one_but_not_beside_a_paused_one() {
+    let cluster = Cluster::new(false);
+    let start = |which| cluster.start_with(which, &["--temporary"]);
+    let mut two = [0, 1].map(start);
+    two[0].set("k", "v");
+    let mut third = start(2);
+    third.is_seated();
+    third.signal(Signal::STOP);
+    drop(two);
+    let mut two = [0, 1].map(start);
+    two.iter_mut().for_each(|node| node.refuses("set k w", "A silent member may have the data"));
+    drop(third);
+    two[0].set("k", "w");
+}
+
+#[test]
+fn init_is_refused_with_the_cause_and_the_remedy() {
+    let cluster = Cluster::new(true);
+    let _joining = cluster.start_with(0, &["--data", &cluster.data(0), "--no-founding", "--bootstrap"]);
+    cluster.refuses(0, &["init"], "remove that option");
+    let _waiting = cluster.start(1);
+    cluster.refuses(1, &["--timeout-ms", "3s", "init"], "127.0.0.1:");
+
+    let (fixed, backup) = (Cluster::new(false), cluster.dir.file("empty.dkv"));
+    assert!(
+        Node::of(with_defaults().args(["node", "--alone"]))
+            .ask(format!("backup {backup}"))
+            .starts_with("ok ")
+    );
+    let _member = fixed.start(0);
+    fixed.refuses(0, &["init", &backup], "`diskeyval restore`");
+}
+
+#[test]
+fn a_node_of_a_cluster_needs_a_directory_or_temporary() {
+    let dir = scratch();
+    let secret = dir.file("secret");
+    let said = ["no directory", "--data", "--temporary"];
+    fails(
+        &["node", "--discover", &format!("127.0.0.1:{}", ports::<1>()[0]), "--secret-file", &secret],
+        2,
+        said,
+    );
+    fails(&["node", "--id", "n1", "--listen", "127.0.0.1:0", "--secret-file", &secret], 2, said);
+
+    let from = |more: (&str, &str)| {
+        let variables = [("DISKEYVAL_ID", "n1"), ("DISKEYVAL_SECRET_FILE", &secret), more];
+        Config::from_variables(variables).expect("valid")
+    };
+    let unset = from(("DISKEYVAL_DATA", ""));
+    let refused = diskeyval_mio::Node::start(unset.clone());
+    assert!(matches!(refused, Err(StartError::Config(ConfigError::NoDirectory))), "{refused:?}");
+    let in_code = Config::new("n1").expect("a name").secret_file(&secret);
+    for config in
+        [from(("DISKEYVAL_TEMPORARY", "true")), unset.persist_by_default(&dir.file("data")), in_code]
+    {
+        let node = diskeyval_mio::Node::start(config).expect("it starts");
+        node.init().expect("it has a cluster");
+        node.wait_serving(Duration::MAX).expect("it serves");
+        node.end();
+    }
+}

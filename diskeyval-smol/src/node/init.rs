@@ -1,0 +1,50 @@
+//! The start of a new cluster.
+
+use diskeyval_core::{Backup, Error, Recovery};
+
+use crate::store::Node;
+
+/// # Starting a cluster
+impl Node {
+    /// Starts a new, empty cluster, and waits until it serves. Returns `false`, and changes nothing, if there is a cluster already.
+    ///
+    /// Nodes cannot tell their first start from the loss of all their directories, so they wait for this call, or for
+    /// `diskeyval ctl init`. Make it once, at any one node, when an operator asks for it. **A program that calls it at each start
+    /// serves an empty cluster after such a loss**, as with [`Config::bootstrap`](crate::Config::bootstrap). Fencing tokens then
+    /// begin anew; [`init_from`](Node::init_from) keeps them rising.
+    ///
+    /// All fixed members must run, or with discovery as many replicas as there shall be voters, and all that the name lists. The call
+    /// waits for that for 60 s, unless [`with_timeout`](crate::Node::with_timeout) sets another limit.
+    ///
+    /// # Errors
+    /// - [`Refusal::NotInitialized`](crate::Refusal::NotInitialized): a node is missing or silent, this one is set to `join`, or its
+    ///   directory has known a cluster.
+    /// - [`Error::Unknown`]: the cluster did not serve in time, and may still start. Repeat the call.
+    ///
+    /// # Cancellation
+    /// Dropping the future withdraws the permission. A cluster that has begun to start goes on.
+    #[doc(alias = "bootstrap")]
+    pub async fn init(&self) -> Result<bool, Error> {
+        self.handle.init().await
+    }
+
+    /// Starts a new cluster with the keys of a backup, after replicas with discovery have lost all their data. Fixed members use
+    /// [`restore`](crate::restore).
+    ///
+    /// New revisions follow from the time of day, and are above those of the former cluster, so fencing tokens stay valid. The time
+    /// since the date of the backup counts ([`Backup::as_of`]).
+    ///
+    /// The call waits as [`init`](Node::init) does, and for 10 s at least, in which the other replicas learn of it. This replica is
+    /// then the only voter until it has admitted the others.
+    ///
+    /// # Errors
+    /// As [`init`](Node::init). It is also refused if there is a cluster, or if another replica starts one from a backup.
+    ///
+    /// # Cancellation
+    /// Dropping the future withdraws the request, unless the node is writing the backup already.
+    #[doc(alias = "load")]
+    #[doc(alias = "restore")]
+    pub async fn init_from(&self, backup: Backup) -> Result<Recovery, Error> {
+        self.handle.init_from(backup).await
+    }
+}
