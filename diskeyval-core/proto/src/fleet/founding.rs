@@ -99,6 +99,9 @@ impl Founding<'_> {
     /// Returns what keeps this node from founding a cluster from its backup.
     pub(crate) fn check_restore(&self) -> Result<(), String> {
         self.enough_blank_replicas()?;
+        if is(Mutant::RestoresAtOnce) {
+            return Ok(());
+        }
         self.check_grace()
     }
 

@@ -305,7 +305,7 @@ fn a_dialling_node_checks_the_identity_of_the_peer() {
 fn nodes_of_different_clusters_refuse_each_other_and_report_the_reason() {
     let ours = settings("a", &["b"], "test");
     let mut other_version = end("b", &["a"], 2);
-    other_version.transport.hello.versions = (7, 9);
+    other_version.transport.hello.versions = (8, 9);
     let mut other_id = end("b", &["a"], 2);
     other_id.transport.set_cluster(ClusterId(2));
     let mut other_storage = end("b", &["a"], 2);
@@ -313,7 +313,7 @@ fn nodes_of_different_clusters_refuse_each_other_and_report_the_reason() {
     let other_members = end("b", &["a", "c"], 2);
     let cases = [
         (end_of(&settings("b", &["a"], "other"), 2), CloseReason::ClusterName { theirs: "other".into() }),
-        (other_version, CloseReason::Version { theirs: (7, 9) }),
+        (other_version, CloseReason::Version { theirs: (8, 9) }),
         (other_id, CloseReason::OtherCluster { theirs: ClusterId(2), ours: ClusterId(1) }),
         (other_storage, CloseReason::OtherStorage { on_disk: true }),
     ];

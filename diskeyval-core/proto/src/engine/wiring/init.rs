@@ -20,7 +20,7 @@ use crate::kv::Backup;
 use crate::mutants::{Mutant, is};
 use crate::requests::PendingRequests;
 use crate::transport::{PeerState, Service, Transport};
-use crate::types::{Asker, Doubt, Error, Instant, NodeId, Refusal, Standing};
+use crate::types::{Asker, Doubt, Error, Instant, NodeId, Refusal, Standing, is_successor};
 
 /// The most calls that wait at one node.
 const MAX_CALLS: usize = 16;
@@ -159,7 +159,11 @@ impl Engine {
         let (exists, now) = (is_open && self.knows_of_cluster(), self.now);
         let forbidden = [(self.settings.joins, JOINS), (self.admission.is_reset, KNEW_A_CLUSTER)];
         let forbidden = forbidden.into_iter().find_map(|(applies, why)| (is_open && applies).then_some(why));
-        let has_ended = |call: &Call| exists || forbidden.is_some() || call.deadline <= now;
+        // Only its own log shows a call whether the cluster is the empty one that it has permitted.
+        let is_restored = is_successor(self.raft.log().last().index.0, 0);
+        let has_data = self.raft.is_bootstrapped();
+        let has_met_cluster = |call: &Call| if call.has_permitted { has_data } else { exists };
+        let has_ended = |call: &Call| has_met_cluster(call) || forbidden.is_some() || call.deadline <= now;
         if !self.inits.calls.iter().any(has_ended) {
             return;
         }
@@ -173,9 +177,8 @@ impl Engine {
             let why = call.yields_to.as_ref().map_or_else(|| obstacle.clone(), describe_restorer);
             match forbidden {
                 _ if exists && call.backup.is_some() => call.refuse(EXISTS, requests),
-                _ if exists => {
-                    let is_new = call.has_permitted && call.yields_to.is_none();
-                    requests.answer(call.asker, Answer::Initialized(Ok(is_new)));
+                _ if has_met_cluster(&call) => {
+                    requests.answer(call.asker, Answer::Initialized(Ok(call.has_permitted && !is_restored)))
                 }
                 _ if call.has_permitted => call.fail(Error::Unknown(Doubt::Deadline { why }), requests),
                 Some(why) => call.refuse(why, requests),
@@ -277,7 +280,7 @@ impl Engine {
             Some(replicas) => {
                 (replicas.init.intent, replicas.init.is_pending) = (intent, !self.inits.calls.is_empty());
                 // Earlier answers are of replicas that did not know of the backup.
-                if has_changed && intent == Intent::Restore && !is(Mutant::RestoresAtOnce) {
+                if has_changed && intent == Intent::Restore {
                     replicas.disturbed_at = self.now;
                 }
             }

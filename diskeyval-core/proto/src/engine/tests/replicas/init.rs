@@ -15,8 +15,10 @@ fn waiting(count: usize, has_disks: bool) -> Fleet {
 
 /// Returns a backup in which `k` is `saved`, and the revision of a later write.
 fn backup() -> (Box<Backup>, u64) {
-    let mut fleet = waiting(3, false);
-    assert_eq!(fleet.init(0), Ok(true));
+    // With the seeds of the next cluster, its nodes would find their own sessions in the backup.
+    let mut fleet = Fleet { starts: 100, ..Fleet::default() };
+    (0..3).for_each(|_| fleet.start());
+    fleet.await_one_cluster();
     fleet.set(0, "saved");
     let Answer::Backup(Ok(stream)) = fleet.ask(0, Request::Backup { read: Read::Linearizable }) else {
         panic!("no backup")
@@ -147,4 +149,13 @@ fn an_init_that_has_seen_a_restore_founds_nothing_when_that_replica_vanishes() {
     fleet.kill(3);
     assert_refused(fleet.answer(plain), "n03 is starting the cluster from a backup");
     assert!(fleet.has_no_cluster());
+}
+
+#[test]
+fn an_init_reports_its_cluster_although_a_backup_has_come_too_late() {
+    let (mut fleet, (backup, _)) = (waiting(3, true), backup());
+    let plain = fleet.world.ask(2, Request::Init, BUDGET);
+    fleet.until(|fleet| !fleet.has_no_cluster());
+    assert_refused(fleet.ask(2, Request::InitFrom { backup }), "there is a cluster");
+    assert!(matches!(fleet.answer(plain), Answer::Initialized(Ok(true))));
 }
