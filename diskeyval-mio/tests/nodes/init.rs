@@ -151,6 +151,10 @@ fn a_cluster_needs_init_once_and_never_while_it_has_data() {
 
         let mut nodes = cluster.lose_all(nodes);
         waits_for_init(&mut nodes[0]);
+        let client = cluster.client();
+        until("a client learns why", || {
+            client.get("k").is_err_and(|error| error.to_string().contains("ctl init"))
+        });
     }
 }
 
@@ -175,6 +179,9 @@ fn after_a_total_loss_a_backup_returns_the_keys_and_a_running_client_gets_higher
     assert_eq!(cluster.ctl(2, &["init", &damaged]).0, 2);
     let (code, answer) = cluster.ctl_from(fs::File::open(&backup).expect("a file"), 2, &["init", "-"]);
     assert!(code == 0 && answer.starts_with("ok "), "{answer}");
+    let members = nodes[2].json("members");
+    let voters = members.as_array().expect("a list").iter().filter(|member| member["part"] == "voter");
+    assert_eq!(voters.count(), 3, "{members}");
     settle(&mut nodes);
     assert_eq!(nodes[0].ask("get k"), "value v");
     let second = token(&client);

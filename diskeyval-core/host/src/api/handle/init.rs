@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::{Backup, Doubt, Error, Instant, Recovery, Request};
+use diskeyval_proto::{Backup, Doubt, Error, Instant, Part, Recovery, Request, Status};
 
 use super::{Handle, Pending, answered};
 use crate::clock::since_1970;
@@ -10,6 +10,8 @@ use crate::disk::recover::warn_if_ahead;
 
 /// The default time limit. Replicas that have just started need 10 s of it, and their names may take 30 s to list them.
 pub(crate) const INIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+const VOTERS_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Wakes the driver when it is dropped, so that the engine learns at once of a request that was dropped before.
 struct Waking<'h>(&'h Handle);
@@ -32,14 +34,19 @@ impl Handle {
         Ok(is_new)
     }
 
-    /// Starts a new cluster with the keys of a backup, and waits until it serves.
+    /// Starts a new cluster with the keys of a backup, and waits until it serves and has its voters.
     pub async fn init_from(&self, backup: Backup) -> Result<Recovery, Error> {
         let handle = self.with_default_timeout(INIT_TIMEOUT);
         let (end, date) = (handle.deadline(), since_1970());
         let request = Request::InitFrom { backup: Box::new(backup.as_of(date)) };
         let recovery = self.withdrawn_on_drop(handle.ask(request, answered!(Recovered))).await?;
         warn_if_ahead(&recovery, date);
-        self.wait_for_new_cluster(end).await.map(|()| recovery)
+        self.wait_for_new_cluster(end).await?;
+        // At first only this replica has the keys. If the time is over, the cluster serves nevertheless, and the copies go on.
+        while self.now() < end && self.status().await.is_ok_and(|status| lacks_voters(&status)) {
+            self.sleep(VOTERS_POLL_INTERVAL).await;
+        }
+        Ok(recovery)
     }
 
     async fn withdrawn_on_drop<T>(&self, answer: Pending<T>) -> Result<T, Error> {
@@ -56,4 +63,9 @@ impl Handle {
             })
         })
     }
+}
+
+fn lacks_voters(status: &Status) -> bool {
+    let voters = status.members.iter().filter(|member| member.part == Part::Voter).count();
+    status.discovery.as_ref().is_some_and(|discovery| voters < discovery.voters)
 }

@@ -62,6 +62,7 @@ impl Engine {
     fn refusal_of_clients(&self) -> Option<CloseReason> {
         match &self.phase {
             Phase::Serving | Phase::HandingOver(_) if self.is_member() && !self.observer.is_active() => None,
+            Phase::Serving if self.waits_for_init() => Some(CloseReason::NoCluster),
             Phase::Opening(_) | Phase::Serving => Some(CloseReason::NotServing),
             Phase::HandingOver(_)
             | Phase::Stopping { .. }

@@ -126,6 +126,14 @@ impl Engine {
         }
     }
 
+    /// Returns `true` if this node has looked for a cluster in vain, and starts none by itself.
+    pub(super) fn waits_for_init(&self) -> bool {
+        match self.transport.discovery() {
+            Some(replicas) => replicas.init.is_needed && self.transport.is_blank() && replicas.has_searched(),
+            None => self.inits.is_need_reported && self.raft.log().genesis().is_none(),
+        }
+    }
+
     /// Records whether a fixed member permits a bootstrap.
     pub(super) fn on_peer_intent(&mut self, from: &NodeId, intent: Intent) {
         self.inits.link_down(from);

@@ -131,6 +131,8 @@ pub enum CloseReason {
         /// Id of the cluster of this client.
         ours: ClusterId,
     },
+    /// The node has found no cluster, and waits for an operator.
+    NoCluster,
 }
 
 impl CloseReason {
@@ -159,6 +161,13 @@ impl fmt::Display for CloseReason {
             CloseReason::NotServing => {
                 f.write_str("the node serves no clients now: it is not admitted, or knows no leader")
             }
+            // Clients of all releases know a passing refusal by the end of this text.
+            CloseReason::NoCluster => write!(
+                f,
+                "there is no cluster until an operator brings its volumes back, restores a backup, or runs `diskeyval ctl init` for a \
+                new one; {}",
+                CloseReason::NotServing
+            ),
             CloseReason::NoInstances => f.write_str(
                 "the node runs an earlier release, which cannot end the session of the former process of this instance: upgrade it",
             ),
