@@ -123,7 +123,7 @@ fn a_leader_names_the_followers_that_a_write_waits_for() {
     assert!(!explained(&mut world, "n2").contains("has waited"), "a majority is fast");
     run(&mut world, &["hold-disk n3", "set n2 k v", "advance 400ms"]);
     assert!(explained(&mut world, "n2").contains("for n1 and n3 to store"), "while it waits");
-    run(&mut world, &["release-disk"]);
+    run(&mut world, &["release-disk", "run"]);
     assert!(explained(&mut world, "n2").contains("for n1 and n3 to store"), "afterwards");
     run(&mut world, &["set n2 k v"]);
     assert!(explained(&mut world, "n2").contains("nothing is wrong"), "after a fast write");
