@@ -90,7 +90,8 @@ def diskeyval(program: str) -> Iterator[tuple[list[subprocess.Popen[bytes]], Cal
     """Yields the processes, and a function that returns the answer of a member to a command, or nothing if that fails."""
     addresses = {member: f"127.0.0.1:{23900 + member}" for member in MEMBERS}
     commands = [
-        [program, "node", "--id", f"n{member}", "--listen", addresses[member], "--certs", ".", "--data", f"n{member}", "--peer"]
+        [program, "node", "--id", f"n{member}", "--listen", addresses[member], "--certs", ".", "--data", f"n{member}"]
+        + ["--bootstrap", "--peer"]
         + [f"n{other}={addresses[other]}" for other in MEMBERS if other != member]
         for member in MEMBERS
     ]

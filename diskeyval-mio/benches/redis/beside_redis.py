@@ -48,7 +48,7 @@ def cluster(command: Path, port: int, place: str, *options: object) -> int:
     for node in range(3):
         peers = [f"n{other}=127.0.0.1:{port + other}" for other in range(3) if other != node]
         addresses = ["--listen", f"127.0.0.1:{port + node}", "--redis", f"127.0.0.1:{port + 3 + node}", "--peer", *peers]
-        start(command, "node", "--id", f"n{node}", "--certs", ".", place, port + node, *addresses, *options)
+        start(command, "node", "--bootstrap", "--id", f"n{node}", "--certs", ".", place, port + node, *addresses, *options)
     wait_for("ok ", command, "ctl", place, port, "add", "ready", 1)
     return port + 3 + int(json.loads(output(command, "ctl", place, port, "status"))["leader"][1:])
 
@@ -65,8 +65,8 @@ def main(command: Path, source: Path) -> None:
     plain, primary, synced = redis(19700), redis(19701), redis(19702, "--appendonly", "yes", "--appendfsync", "always")
     for port in (19703, 19704):
         wait_for("master_link_status:up", "redis-cli", "-p", redis(port, "--replicaof", "127.0.0.1", primary), "info")
-    memory, durable = cluster(command, 19710, "--control"), cluster(command, 19720, "--data")
-    leased = cluster(command, 19730, "--control", "--redis-lease-reads", "--max-clock-drift-permille", 100)
+    memory, durable = cluster(command, 19710, "--control", "--temporary"), cluster(command, 19720, "--data")
+    leased = cluster(command, 19730, "--control", "--temporary", "--redis-lease-reads", "--max-clock-drift-permille", 100)
     for name, operation, ours, theirs in (
         ("SET / two replicas, WAIT 1", "set", memory, primary),
         ("SET with fsync / appendfsync always", "set", durable, synced),

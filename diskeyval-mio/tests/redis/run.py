@@ -67,7 +67,7 @@ class Cluster:
     def start(self, which: int) -> subprocess.Popen[bytes]:
         peers = [f"n{other}=127.0.0.1:{proxy.port}" for (one, other), proxy in self.proxies.items() if one == which]
         arguments = [
-            "node", "--log", "error", "--id", f"n{which}", "--certs", ".", "--data", f"n{which}",
+            "node", "--bootstrap", "--log", "error", "--id", f"n{which}", "--certs", ".", "--data", f"n{which}",
             "--listen", f"127.0.0.1:{self.peers[which]}", "--peer", *peers,
             # A node also dials the address that another one advertises, which must not be a way around the proxies.
             "--advertise", f"127.0.0.1:{self.closed[which].port}",

@@ -112,6 +112,8 @@ def normal_life(cluster: Cluster, released: str) -> Iterator[None]:
     """Yields after each step."""
     for node in range(3):
         cluster.start(node, command=[released])
+    # Nodes of 0.1.7 refuse this, and bootstrap by themselves.
+    cluster.ctl(0, "init", check=False)
     cluster.settle()
     yield
     yield from rolling_restart(cluster)
@@ -216,7 +218,7 @@ def all_nodes_are_empty(cluster: Cluster, scrapes: Scrapes) -> None:
     cluster.kill(0, 1, 2)
     for node in range(3):
         (cluster.directory / f"data-{node}").rename(cluster.directory / f"kept-{node}")
-        cluster.start(node, "--no-founding")
+        cluster.start(node)
         cluster.wait_for(node, "admitted", 0)
     scrapes.minutes(2)
     cluster.kill(0, 1, 2)
@@ -360,6 +362,7 @@ def troubles(cluster: Cluster) -> set[str]:
     """Returns the alerts that were raised."""
     for node in range(3):
         cluster.start(node)
+    cluster.ctl(0, "init")
     for trouble, alerts, minutes in TROUBLES:
         cluster.settle()
         scrapes = Scrapes(cluster)
@@ -377,7 +380,7 @@ def expiring_client(cluster: Cluster) -> set[str]:
     """The certificate of a remote client ends, and is renewed. Those of a secret never end, so this needs a CA."""
     cluster.run("certs", "--dir", "certs", "n1", "--client", "web")
     listen, monitor = (f"127.0.0.1:{ports[0]}" for ports in (cluster.peers, cluster.monitors))
-    arguments = f"node --id n1 --certs certs --allow-client web --listen {listen} --monitor {monitor} --control 0.sock"
+    arguments = f"node --temporary --id n1 --certs certs --allow-client web --listen {listen} --monitor {monitor} --control 0.sock"
     cluster.nodes[0] = cluster.spawn("node-0", cluster.program, *arguments.split(), *PATIENT)
     cluster.settle()
     extensions = "subjectAltName=URI:spiffe://diskeyval/client/web\nextendedKeyUsage=clientAuth\n"

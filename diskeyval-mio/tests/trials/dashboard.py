@@ -71,7 +71,7 @@ def check(diskeyval: str, stack: contextlib.ExitStack) -> None:
     *addresses, prometheus = free_addresses(7)
     peers, monitors = addresses[:3], addresses[3:]
     start(diskeyval, "secret secret").wait()
-    common = f"node --discover {','.join(peers)} --secret-file secret --founding-grace-ms 100 --allow-client web"
+    common = f"node --bootstrap --discover {','.join(peers)} --secret-file secret --founding-grace-ms 100 --allow-client web"
     nodes = [start(diskeyval, f"{common} --data {n} --listen {peers[n]} --monitor {monitors[n]}") for n in range(3)]
     job = {"job_name": "diskeyval", "scrape_interval": "1s", "static_configs": [{"targets": monitors}]}
     (directory / "prometheus.yml").write_text(json.dumps({"scrape_configs": [job]}))

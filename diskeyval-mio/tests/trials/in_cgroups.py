@@ -57,7 +57,7 @@ class Node:
         self.program = ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', str(self.cgroup), sys.argv[1]]
         peers = ",".join(f"n{other}=127.0.0.1:{first_port + other}" for other in range(3))
         self.options = (
-            f"node --id {self.name} --listen 127.0.0.1:{first_port + number} --redis 127.0.0.1:{self.redis} --peer {peers} "
+            f"node --bootstrap --id {self.name} --listen 127.0.0.1:{first_port + number} --redis 127.0.0.1:{self.redis} --peer {peers} "
             f"--secret-file {directory}/secret --data {self.data} --election-timeout-ms 1000 --proposal-timeout-ms 5000 --log error"
         ).split()
         self.peaks: Counter[str] = Counter()

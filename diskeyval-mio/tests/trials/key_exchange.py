@@ -71,7 +71,10 @@ def negotiate(commands: list[str]) -> set[str]:
         peers = ",".join(f"n{node}={proxy}" for node, proxy in enumerate(proxies))
         for node, command in enumerate(commands):
             options = f"--id n{node} --listen 127.0.0.1:{ports[node]} --advertise {proxies[node]} --peer {peers} --secret-file secret --data {node}"
-            process = subprocess.Popen([command, "--log", "off", "node", *options.split()], cwd=place, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+            words = [command, "--log", "off", "node", *options.split()]
+            # The old release would refuse the flag, and ignores the variable.
+            variables = {"DISKEYVAL_BOOTSTRAP": "true"}
+            process = subprocess.Popen(words, cwd=place, env=variables, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
             stack.callback(process.wait)
             stack.callback(process.kill)
         end = time.monotonic() + 60

@@ -68,7 +68,7 @@ class Cluster:
         return process
 
     def start(self, node: int, *more: str, command: list[str] | None = None) -> None:
-        # A founding waits for every listed replica, so the fourth is listed only once it has started.
+        # A bootstrap waits for every listed replica, so the fourth is listed only once it has started.
         self.listed = max(self.listed, node + 1)
         names = ",".join(f"127.0.0.1:{port}" for port in self.peers[: self.listed])
         arguments = (

@@ -97,6 +97,7 @@ def run(stack: contextlib.ExitStack, program: str, pause: float) -> None:
     cluster = Cluster(stack, Path(stack.enter_context(tempfile.TemporaryDirectory()), "cluster"), program, [])
     for node in range(3):
         cluster.start(node)
+    cluster.ctl(0, "init")
     cluster.settle()
     clients = [connect(cluster, nth % 3) for nth in range(CLIENTS)]
     for process in cluster.nodes.values():

@@ -80,6 +80,8 @@ class Trial:
 
     def run(self, old: str) -> None:
         nodes = [self.node(old, number) for number in range(3)]
+        # Nodes of 0.1.7 refuse this, and bootstrap by themselves.
+        self.ctl(0, "init")
         self.wait_until_whole()
         for key, value in [("rounds", "100000"), *((f"jobs/{job}", "0") for job in JOBS)]:
             self.ctl(0, "set", f"app/{key}", value)
