@@ -30,7 +30,7 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "Writes are at risk ({{ $labels.kind }}). `ctl health` says what to do."}
       - alert: DiskeyvalNoLeader
-        # A replica that waits for the founding has no leader either.
+        # A replica that waits for `init` has no leader either.
         expr: diskeyval_problems{kind="no_quorum"} > 0 and ignoring (kind) diskeyval_admitted == 1
         for: 10s
         labels: {severity: critical}

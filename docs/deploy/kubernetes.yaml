@@ -1,4 +1,6 @@
-# The name that lists all replicas, also before they are ready: none is until they have met.
+# After the first `apply`, start the cluster once, by hand: kubectl exec diskeyval-0 -- diskeyval ctl --data /data init
+#
+# The name that lists all replicas, also before they are ready: none is until the cluster exists.
 apiVersion: v1
 kind: Service
 metadata:
@@ -77,10 +79,6 @@ spec:
       containers:
         - name: diskeyval
           image: diskeyval:1
-          # Once the cluster exists: kubectl create configmap diskeyval-founded --from-literal=DISKEYVAL_JOIN=true
-          # New pods then never found an empty cluster. Neither `rollout undo` nor `apply` changes that ConfigMap.
-          envFrom:
-            - configMapRef: {name: diskeyval-founded, optional: true}
           env:
             # The same as terminationGracePeriodSeconds. Releases before this option ignore the variable, but refuse the flag.
             - {name: DISKEYVAL_STOP_GRACE_MS, value: "60000"}

@@ -13,7 +13,7 @@ RUN cargo install --locked --path diskeyval-smol --example axum_service --profil
 
 FROM $BASE_IMAGE
 COPY --from=build /installed/bin/axum_service /usr/bin/
-# For `status`, `backup` and `recover`.
+# For `init`, `status`, `backup` and `recover`.
 COPY --from=command /usr/bin/diskeyval /usr/bin/
 USER 65532:65532
 # Customers, and the other replicas.

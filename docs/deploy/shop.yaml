@@ -1,6 +1,7 @@
 # The model service, which embeds diskeyval, on temporary disks. Its data lives as long as a majority of its voters.
+# After the first `apply`, start the cluster once, by hand: kubectl exec deployment/shop -- diskeyval ctl --data /data init
 #
-# The name that lists all replicas, also before they are ready: none is until they have met.
+# The name that lists all replicas, also before they are ready: none is until the cluster exists.
 apiVersion: v1
 kind: Service
 metadata:
@@ -78,10 +79,6 @@ spec:
       containers:
         - name: shop
           image: shop:1
-          # Once the cluster exists: kubectl create configmap shop-founded --from-literal=DISKEYVAL_JOIN=true
-          # New pods then never found an empty cluster. Neither `rollout undo` nor `apply` changes that ConfigMap.
-          envFrom:
-            - configMapRef: {name: shop-founded, optional: true}
           env:
             - {name: HTTP, value: "0.0.0.0:3000"}
             - {name: DISKEYVAL_DISCOVER, value: "shop-nodes:8050"}
