@@ -2,13 +2,14 @@
 
     python3 in_compose.py DIRECTORY PART
 
-DIRECTORY is that of build_images.py. The parts are restarts, faults, data, upgrades, mixed, image and swarm.
+DIRECTORY is that of build_images.py. The parts are restarts, faults, data, loss, upgrades, mixed, image and swarm.
 """
 
 import json
 import os
 import socket
 import sys
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
@@ -18,6 +19,7 @@ from sandbox import (
     enter,
     fails,
     manual,
+    released_manual,
     say,
     sh,
     start,
@@ -54,8 +56,8 @@ def connect(entrances: list[Address]) -> RedisLoad:
     return load
 
 
-def first_lines() -> RedisLoad:
-    sh(manual("REDISCLI_AUTH"))
+def first_lines(block: Callable[[str], str] = manual) -> RedisLoad:
+    sh(block("REDISCLI_AUTH"))
     load = connect(PORTS)
     with load.case("up"):
         assert load.call(PORTS[2], "GET", "greeting") == "hello"
@@ -166,12 +168,36 @@ def data() -> None:
     assert [inspect(container)["RestartCount"] for container in containers()] == [0, 0, 0]
 
 
+def loss() -> None:
+    """All volumes are lost. Nothing serves until the backup is restored."""
+    load = first_lines()
+    with load.case("init at a running cluster"):
+        assert sh("docker compose exec node2 diskeyval ctl --data /data init") == "exists"
+    revision = int(load.call(PORTS[0], "REVISION", "greeting"))
+    sh(manual("> backup.dkv"))
+    sh(task("Delete all data"))
+    # Docker gives up after the start period of the health check, which is much longer than a bootstrap takes.
+    assert "unhealthy" in fails(UP)
+    for container in containers():
+        assert status(container)["clusterId"] is None
+        refusal = fails(f"docker exec {container} diskeyval ctl --data /data set greeting again")
+        health = fails(f"docker exec {container} diskeyval ctl --data /data health")
+        for text in refusal, health, sh(f"docker logs {container} 2>&1"):
+            assert "init BACKUP" in text, text
+    say(f"loss of all volumes: {health.splitlines()[-1]}")
+    sh(manual("docker volume rm"))
+    load.password = connect(PORTS).password
+    with load.case("after the restore"):
+        assert load.call(PORTS[0], "SET", "greeting", "again") == "OK"
+        assert int(load.call(PORTS[0], "REVISION", "greeting")) > revision
+
+
 def upgrades() -> None:
     def assert_all_run(image: str) -> None:
         assert {inspect(container)["Image"] for container in containers()} == {inspect(image)["Id"]}
 
     sh("docker tag diskeyval current; docker tag released diskeyval")
-    load = first_lines()
+    load = first_lines(released_manual)
     assert_all_run("released")
     with load.case("upgrade of the image of the last release"):
         sh("docker tag current diskeyval")
@@ -226,14 +252,21 @@ def image() -> None:
         ("a mounted file", f"--volume {file}:/etc/diskeyval.json:ro", "/data"),
     ):
         sh(f"docker create --name single --read-only --health-interval 1s --env DISKEYVAL_SECRET={secret} {options} diskeyval")
-        for command, answer in ("set greeting hello", "ok"), ("get greeting", "value hello"):
+        for started, command, answer in ("ok", "set greeting hello", "ok"), ("exists", "get greeting", "value hello"):
             sh("docker start single")
+            assert sh(f"docker exec single diskeyval ctl --data {directory} init") == started
             until("Docker calls it healthy", lambda: inspect("single")["State"]["Health"]["Status"] == "healthy")
             assert sh(f"docker exec single diskeyval ctl --data {directory} {command}").startswith(answer)
             sh("docker stop -t 60 single")
             assert inspect("single")["State"]["ExitCode"] == 0, "SIGTERM has not stopped the node"
         sh("docker rm --volumes single")
         say(f"{name}: the node is healthy, stops on SIGTERM, and keeps its data")
+    for directory in "/volume", "/volume/n1":
+        file.write_text(json.dumps({"discovery": discovery, "persistence": {"dir": directory}}))
+        mounts = f"--volume {file}:/etc/diskeyval.json:ro --volume other:/volume"
+        refusal = fails(f"timeout 60 docker run --rm --env DISKEYVAL_SECRET={secret} {mounts} diskeyval")
+        assert "ended with 2" in refusal and "persistence.dir" in refusal, refusal
+    say("a file that names another volume is refused")
 
 
 def swarm() -> None:
@@ -259,7 +292,7 @@ def swarm() -> None:
 
 
 def main() -> None:
-    parts = {part.__name__: part for part in (restarts, faults, data, upgrades, mixed, image, swarm)}
+    parts = {part.__name__: part for part in (restarts, faults, data, loss, upgrades, mixed, image, swarm)}
     if len(sys.argv) != 3 or sys.argv[2] not in parts:
         sys.exit(__doc__)
     directory = Path(sys.argv[1]).resolve()

@@ -10,6 +10,7 @@ import json
 import re
 import sys
 import time
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
@@ -21,7 +22,18 @@ from local_kubernetes import (
     grow_to_three_zones,
     start_control_plane,
 )
-from sandbox import enter, fails, manual, released_file, say, sh, start, task, until
+from sandbox import (
+    enter,
+    fails,
+    manual,
+    released_file,
+    released_manual,
+    say,
+    sh,
+    start,
+    task,
+    until,
+)
 
 ROLLED_OUT = "kubectl rollout status statefulset diskeyval"
 
@@ -108,8 +120,8 @@ def lose(names: list[str]) -> None:
     sh(f"kubectl delete pods {' '.join(names)} --grace-period 1")
 
 
-def install() -> RedisLoad:
-    sh(manual("secret generic diskeyval"))
+def install(block: Callable[[str], str] = manual) -> RedisLoad:
+    sh(block("secret generic diskeyval"))
     load = RedisLoad(lambda: statuses("diskeyval"), lambda: addresses("diskeyval", 6379))
     load.password, load.entrances = sh(task("Print the password")), [service("diskeyval", 6379)]
     say("the StatefulSet is ready")
@@ -121,7 +133,7 @@ def statefulset(images: list[Path]) -> None:
     manifest = Path("docs/deploy/kubernetes.yaml")
     current = manifest.read_text()
     manifest.write_text(released_file(str(manifest)).replace("diskeyval:1", "released:1"))
-    load = install()
+    load = install(released_manual)
     with load.case("rollout from the image and the manifest of the last release"):
         manifest.write_text(current)
         sh(task("Upgrade"))
@@ -181,7 +193,6 @@ def backups(images: list[Path]) -> None:
     for _ in range(2):
         load.backup_and_restore(back_up, restore)
         assert_three_zones(load)
-        assert sh("kubectl exec diskeyval-0 -- printenv DISKEYVAL_JOIN") == "true"
 
 
 def install_shop() -> ShopLoad:
@@ -215,7 +226,7 @@ def deployment(images: list[Path]) -> None:
         sh("kubectl rollout status deployment shop")
     with load.case("rollback to the revision that has founded the cluster"):
         sh("kubectl rollout undo deployment shop --to-revision 1; kubectl rollout status deployment shop")
-    lose_all_pods()
+    lose_all_pods(load)
 
 
 def assert_majority_on_machine_is_reported(load: Load) -> None:
@@ -273,9 +284,10 @@ def machines(images: list[Path]) -> None:
     sh("kubectl apply -f docs/deploy/shop-autoscaler.yaml")
 
 
-def lose_all_pods() -> None:
+def lose_all_pods(load: Load) -> None:
+    sh(task("Back up the shop"))
     lose([pod["metadata"]["name"] for pod in pods("shop")])
-    # Longer than the DNS cache and the founding take.
+    # Longer than the DNS cache and a bootstrap take.
     assert "timed out" in fails("kubectl rollout status deployment shop --timeout 60s")
     assert [status["clusterId"] for status in statuses("shop")] == [None] * 3
     assert_exported_ids("shop", [])
@@ -283,6 +295,11 @@ def lose_all_pods() -> None:
     began = time.monotonic()
     sh(f"kubectl delete pod {pods('shop')[0]['metadata']['name']}")
     assert time.monotonic() - began < 55, "a pod that waits for its cluster has ignored SIGTERM"
+    until("three pods run", lambda: len(statuses("shop")) == 3)
+    sh(task("Restore the shop"))
+    sh("kubectl rollout status deployment shop")
+    with load.case("after the restore"):
+        pass
 
 
 def main() -> None:

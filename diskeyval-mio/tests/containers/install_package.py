@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 from build_images import download_base
-from sandbox import enter, is_inside, say, sh, start_docker, until
+from sandbox import enter, is_inside, say, sh, start_docker
 
 INSTALLATIONS = {
     "package": """
@@ -58,7 +58,8 @@ def check(container: str, dist: Path) -> None:
         echo '{CONFIG}' > /etc/diskeyval/n1.json
     """)
     run_unit("diskeyval", "ExecStart", "--detach")
-    until("the node serves", lambda: inside("diskeyval ctl --data /var/lib/diskeyval/n1 set greeting hello"), 60)
+    inside("diskeyval ctl --data /var/lib/diskeyval/n1 init")
+    inside("diskeyval ctl --data /var/lib/diskeyval/n1 set greeting hello")
     run_unit("diskeyval", "ExecReload")
     run_unit("diskeyval-backup", "ExecStart")
     inside("diskeyval backup verify /var/lib/diskeyval-backups/n1-*.dkv")

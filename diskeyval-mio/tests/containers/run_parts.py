@@ -26,6 +26,7 @@ SCRIPTS = {
     "upgrades": "in_compose.py",
     "scaling": "in_kubernetes.py",
     "data": "in_compose.py",
+    "loss": "in_compose.py",
     "swarm": "in_compose.py",
     "image": "in_compose.py",
 }

@@ -67,9 +67,9 @@ def until(what: str, condition: Callable[[], T], seconds: float = 180) -> T:
     raise AssertionError(f"not within {seconds} s: {what}; the last result is {last}")
 
 
-def manual(text: str) -> str:
+def manual(text: str, page: str = PAGE) -> str:
     """Returns the one block of commands in the manual that contains `text`."""
-    blocks = [block for block in re.findall(r"```sh\n(.*?)```", PAGE, re.DOTALL) if text in block]
+    blocks = [block for block in re.findall(r"```sh\n(.*?)```", page, re.DOTALL) if text in block]
     assert len(blocks) == 1, f"{len(blocks)} blocks of the manual contain `{text}`"
     return blocks[0]
 
@@ -82,6 +82,11 @@ def task(name: str, alternative: int = 0) -> str:
 
 def released_file(path: str) -> str:
     return sh(f"git -c safe.directory='*' -C {REPOSITORY} show {RELEASED}:{path}")
+
+
+def released_manual(text: str) -> str:
+    """Returns the block with which a user has installed the last release."""
+    return manual(text, released_file("docs/src/deployment.md"))
 
 
 def program(name: str) -> Path:
