@@ -72,7 +72,7 @@ def negotiate(commands: list[str]) -> set[str]:
         for node, command in enumerate(commands):
             options = f"--id n{node} --listen 127.0.0.1:{ports[node]} --advertise {proxies[node]} --peer {peers} --secret-file secret --data {node}"
             words = [command, "--log", "off", "node", *options.split()]
-            # The old release would refuse the flag, and ignores the variable.
+            # The old release would refuse the flag, and only warns of the variable.
             variables = {"DISKEYVAL_BOOTSTRAP": "true"}
             process = subprocess.Popen(words, cwd=place, env=variables, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
             stack.callback(process.wait)
