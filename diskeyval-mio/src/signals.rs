@@ -43,7 +43,7 @@ impl<K> Store<K> {
     ///    The same holds for a lease whose [`remaining`](crate::Lease::remaining) the program has read. Other leases end at once.
     /// 3. The node refuses further calls and hands its role over. Then the process dies of the signal, as it would without a handler.
     ///
-    /// A node that runs alone waits for no lock. A second Ctrl-C ends the process at once, with the exit code 130; a second SIGTERM
+    /// A node that runs alone releases its program's locks at once. A second Ctrl-C ends the process at once, with the exit code 130; a second SIGTERM
     /// changes nothing. If several nodes of a process have made this call, all end at the same time.
     ///
     /// ```no_run

@@ -79,7 +79,7 @@ pub mod kind {
 /// [`with_timeout`](Node::with_timeout) returns a handle with another limit.
 ///
 /// [`end`](Node::end) stops the node, and returns when its directory is free for another one. Dropping the last handle
-/// stops it, too, but does not wait.
+/// stops it, too, but waits only for the release of dropped locks and leases, for 1 s at most.
 ///
 /// # Threads
 ///
@@ -92,6 +92,7 @@ pub mod kind {
 /// - `dkv-<id>-redis` serves Redis clients, if there is a port for them (`redis`). On Linux, it runs the protocol in the same
 ///   way while frequent requests come one at a time. `dkv-<id>-redis-files` watches the files of the port.
 /// - `dkv-<id>-certs` runs for each check of the certificate files (`tls_files`), and `dkv-<id>-dns` resolves names.
+/// - `dkv-<id>-stop` waits for the program to drop its locks, if it holds any when the node is asked to stop.
 pub type Node = Store<kind::Node>;
 
 /// A program that uses a cluster without being a member. Its methods do what those of a [`Node`] do.
@@ -166,9 +167,11 @@ impl<K> Store<K> {
     /// directory is free for another node. A node with [`Discovery`](crate::Discovery) first hands its role over to another replica,
     /// and gives up after [`handover`](crate::Discovery::handover) without progress, 10 s by default.
     ///
-    /// **All locks and leases are released at once**, also those that are not dropped yet. So first stop the work that they protect.
+    /// **Drop your locks first.** A lock that is still held counts as lost, and passes on only when it is dropped. A node waits for that
+    /// for a quarter of `handover`, 2.5 s by default, and then leaves the lock to expire. A client does not wait: it renews the lock
+    /// until it is dropped. The same holds for a lease whose [`remaining`](crate::Lease::remaining) was read. Other leases end at once.
     ///
-    /// Blocks for two election timeouts and 2 s at most, and until running callbacks have returned. If the disk does
+    /// Otherwise it blocks for two election timeouts and 2 s at most, and until running callbacks have returned. If the disk does
     /// not respond, it blocks for 5 s more, and the directory stays locked until the disk responds. You can call it
     /// more than once, from several threads, and in a callback. A node of [`with_driver`](Node::with_driver) stops only
     /// while its loop takes turns, so do not call this on the thread of the loop.
@@ -177,6 +180,9 @@ impl<K> Store<K> {
     pub fn end(&self) {
         self.stop();
         wait(self.handle.wait_end());
+        if self.handle.is_retired() {
+            return;
+        }
         let threads = std::mem::take(&mut *lock(&self.inner.threads));
         for thread in threads {
             // A callback may end the node: its thread must not wait for itself.
@@ -268,7 +274,7 @@ impl<K> Store<K> {
 impl Drop for Inner {
     fn drop(&mut self) {
         // The threads run until the node has stopped; nobody waits for them.
-        self.shared.link.stop();
+        Handle::new(self.shared.link.clone(), Duration::ZERO).abandon();
     }
 }
 

@@ -11,6 +11,7 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::Instant;
 
+use common::job::Job;
 use common::*;
 use diskeyval_mio::{Client, ClientConfig, Error, KeyRange, Op, Read, Scan};
 use diskeyval_sim::history::{Action, Operation, Outcome, Record};
@@ -70,6 +71,12 @@ impl Cluster {
             done.status.success()
         });
         answer
+    }
+
+    fn ctl(&self, program: &str, which: usize) -> Command {
+        let mut command = Command::new(program);
+        command.args(["ctl", "--data", &self.data(which)]);
+        command
     }
 
     fn start(&self, program: &Path, which: usize) -> Node {
@@ -278,18 +285,22 @@ fn fixed_members_are_upgraded_under_load_and_go_back() {
     let mut old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));
     assert!(cluster.ask_from_outside(NEW, &["set", "by-new-client", "1"]).starts_with("ok "));
     until("an expiring key is set", || old[0].ask("setex 3600 session alice").starts_with("ok "));
+    assert_eq!(Job::of(&mut cluster.ctl(NEW, 0), "job").running().finish(), Some(0));
+    assert_eq!(old[0].ask("locks"), "[]");
     old.iter_mut().for_each(|node| assert_eq!(node.ask("quit"), "bye"));
     old.iter_mut().for_each(|node| assert_eq!(node.ended().code(), Some(0)));
 
     let mut nodes = cluster.upgrade_under_load();
     assert_eq!(nodes[1].ask("get batches"), "value 3");
     assert_eq!(nodes[2].ask("get session"), "value alice");
-    assert!(nodes[2].ask("lock job 10").starts_with("ok "));
+    // The `ctl` of each version holds a lock at a new node.
+    let jobs = [NEW, &cluster.old].map(|program| Job::of(&mut cluster.ctl(program, 2), program).running());
     assert_eq!(cluster.ask_from_outside(&cluster.old, &["get", "by-new-client"]), "value 1");
     assert!(cluster.ask_from_outside(&cluster.old, &["set", "by-old-client", "1"]).starts_with("ok "));
 
     // The formats are the same, so the old program can take over each directory again.
-    assert!(nodes[2].ask("unlock job").starts_with("ok "));
+    assert_eq!(jobs.map(Job::finish), [Some(0); 2]);
+    assert_eq!(nodes[2].ask("locks"), "[]");
     let before = nodes[0].json(r#"scan """#)["pairs"].take();
     assert!(before.as_array().is_some_and(|pairs| pairs.len() as u64 > KEYS), "{before}");
     for (which, node) in nodes.iter_mut().enumerate() {

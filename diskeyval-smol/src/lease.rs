@@ -35,8 +35,8 @@ impl Lease {
 
     /// Returns how long the lease is valid at least, if it is not renewed any more. Does not wait.
     ///
-    /// That is a promise, also at SIGTERM: after this call, [`end_on_signals`](Store::end_on_signals) treats the lease as a lock. It is
-    /// lost at the signal, but its keys stay until the program drops it. [`is_lost`](Lease::is_lost) promises nothing.
+    /// That is a promise: after this call, [`end`](Store::end) and [`end_on_signals`](Store::end_on_signals) treat the lease as a lock. It
+    /// is lost then, but its keys stay until the program drops it. [`is_lost`](Lease::is_lost) promises nothing.
     pub fn remaining(&self) -> Duration {
         self.lease.remaining()
     }

@@ -79,7 +79,7 @@ pub mod kind {
 /// dropped lock is released. *Cancellation* at each method has the details.
 ///
 /// [`end`](Node::end) stops the node, and completes when its directory is free for another one. Dropping the last
-/// handle stops it, too, but does not wait.
+/// handle stops it, too, but waits only for the release of dropped locks and leases, for 1 s at most.
 pub type Node = Store<kind::Node>;
 
 /// A program that uses a cluster without being a member. Its methods do what those of a [`Node`] do.
@@ -161,9 +161,11 @@ impl<K> Store<K> {
     /// connections. Afterwards its directory is free for another node. A node with [`Discovery`](crate::Discovery) first hands its role over to another replica,
     /// and gives up after [`handover`](crate::Discovery::handover) without progress, 10 s by default.
     ///
-    /// **All locks and leases are released at once**, also those that are not dropped yet. So first stop the work that they protect.
+    /// **Drop your locks first.** A lock that is still held counts as lost, and passes on only when it is dropped. A node waits for that
+    /// for a quarter of `handover`, 2.5 s by default, and then leaves the lock to expire. A client does not wait: it renews the lock
+    /// until it is dropped. The same holds for a lease whose [`remaining`](crate::Lease::remaining) was read. Other leases end at once.
     ///
-    /// This takes two election timeouts and 2 s at most. If the disk does not respond, it takes 5 s more, and the
+    /// Otherwise this takes two election timeouts and 2 s at most. If the disk does not respond, it takes 5 s more, and the
     /// directory stays locked until the disk responds. You can call it more than once, from several tasks. A node of
     /// [`with_driver`](Node::with_driver) stops only while its [`Driver`] is polled, or when that is dropped.
     ///
@@ -173,6 +175,7 @@ impl<K> Store<K> {
     #[doc(alias = "close")]
     pub async fn end(&self) {
         self.stop();
+        self.handle.wait_end().await;
         self.inner.shared.ended().await;
         if !self.handle.is_client() && self.inner.is_own {
             let inner = self.inner.clone();
@@ -286,7 +289,7 @@ impl Drop for Inner {
     fn drop(&mut self) {
         // The driver runs until the node has stopped; nobody waits for it.
         if self.is_own {
-            self.shared.link.stop();
+            Handle::new(self.shared.link.clone(), Duration::ZERO).abandon();
         }
     }
 }

@@ -40,7 +40,7 @@ pub use arguments::{Arguments, Mistake};
 pub use batch::{from_hex, to_hex};
 pub use call::Call;
 pub use deletion::locate_copy;
-pub use expiry::{COMMAND_GRACE, COMMAND_LOCK_TTL, lock_busy_reply, lock_lost_reply};
+pub use expiry::{COMMAND_GRACE, COMMAND_LOCK_TTL, LOCK_NEEDS_COMMAND, lock_busy_reply, lock_lost_reply};
 pub use for_callers::CallerCommand;
 pub(crate) use health::Verdict;
 #[cfg(feature = "inspect")]

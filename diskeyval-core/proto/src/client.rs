@@ -165,7 +165,10 @@ impl ClientEngine {
             Request::Unlock(handle, key, revision) => {
                 self.requests.end_lease(ticket, handle, Some((key, revision)), deadline);
             }
-            Request::SpareLeases(handles) => self.requests.spare_leases(ticket, handles),
+            Request::SpareLeases(handles) => {
+                self.requests.spare_leases(handles);
+                self.requests.answer(ticket, Answer::LeasesSpared(true));
+            }
             Request::RenewLinks => {
                 self.uplink.renew(&mut self.requests);
                 self.requests.answer(ticket, Answer::LinksRenewed);

@@ -429,7 +429,7 @@ pub enum Answer {
     /// Several keys of one state.
     #[doc(hidden)]
     LookedUp(Result<Lookups, Error>),
-    /// `false` if no lease is spared: the node is stopping already, or no other process could take a lock before it has stopped.
+    /// `false` if no other process could take a lock before the node has stopped, or if it is stopping already.
     #[doc(hidden)]
     LeasesSpared(bool),
     /// Result of [`Request::Init`]: `false` if there was a cluster already. After [`Error::Unknown`], one may still start.

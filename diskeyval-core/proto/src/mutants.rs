@@ -305,6 +305,7 @@ mutants! {
     LinkJoinsOlderChain, "link-joins-older-chain", "90m", "A transaction joins a chain that began before a write that it must see.";
     ChainForgetsEarlierLinks, "chain-forgets-earlier-links", "90o", "A chained transaction sees the changes of its predecessor, but not those of earlier links.";
     StopReleasesHeldLocks, "stop-releases-held-locks", "90p", "A node that ends at a signal releases the locks that its program still holds.";
+    EndReleasesHeldLocks, "end-releases-held-locks", "90p", "`end()` releases the locks under which other tasks still work.";
     UnknownEntryStays, "unknown-entry-stays", "90n", "A process that does not learn in time whether it has entered the queue of a lock leaves its key there.";
     UpdateOverwrites, "update-overwrites", "90c", "An update or transaction replaces what others have written since it has read the keys.";
     GapKeepsCopy, "gap-keeps-copy", "90d", "A watch with the present keys does not report them again after a gap.";

@@ -126,7 +126,9 @@ impl Driving {
                     Input::Ask { ticket: self.tickets.issue(reply), request, budget }
                 }
                 InboxMessage::Listen { changes } => Input::Listen { changes },
-                InboxMessage::Certificates { .. } | InboxMessage::Tell { .. } => unreachable!("none is sent"),
+                InboxMessage::Certificates { .. } | InboxMessage::Tell { .. } | InboxMessage::Retire => {
+                    unreachable!("none is sent")
+                }
             });
         }
         let (mut events, mut answers, mut end) = (Vec::new(), Vec::new(), None);

@@ -90,7 +90,7 @@ impl Node {
     /// learner of a cluster with [`Discovery`](crate::Discovery) takes the place. The last voter stays a member, and so does a node that
     /// was not removed within 10 s.
     pub fn leave(&self) {
-        self.handle.link().leave();
+        self.handle.leave();
         self.end();
     }
 

@@ -4,6 +4,7 @@
 #![allow(dead_code)]
 
 pub(crate) mod dev;
+pub(crate) mod job;
 pub(crate) mod redis;
 pub(crate) mod replicas;
 #[cfg(target_os = "linux")]

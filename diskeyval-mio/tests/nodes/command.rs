@@ -12,6 +12,7 @@ use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair, SanType,
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::common;
+use crate::common::job::Job;
 use crate::common::*;
 
 // ---- Certificates -------------------------------------------------------------------------------------
@@ -774,7 +775,6 @@ fn a_client_uses_a_cluster_from_outside() {
     }
 }
 
-/// Nothing would renew a lock once its client has ended.
 #[test]
 fn a_client_holds_a_lock_while_a_command_runs() {
     let dir = Scratch::with_certs(&["n1", "--client", "web"]);
@@ -783,30 +783,31 @@ fn a_client_holds_a_lock_while_a_command_runs() {
     node.set("k", "v");
     let connect = format!("127.0.0.1:{port}");
     let client = |command: &[&str]| client(&dir, "web", &connect, "20000", command);
-    let mistake = client(&["lock", "jobs", "20"]);
-    assert!(text(&mistake.stderr).contains("`lock K SECONDS COMMAND...`"), "{}", text(&mistake.stderr));
-    assert_eq!(mistake.status.code(), Some(2));
     let done = client(&["lock", "jobs", "20", "sh", "-c", "echo $DISKEYVAL_LOCK_TOKEN; exit 3"]);
     assert!(text(&done.stdout).trim_end().parse::<u64>().is_ok(), "{}", text(&done.stderr));
     assert_eq!(done.status.code(), Some(3));
-    assert!(node.ask("lock jobs 60").starts_with("ok "), "it is free again");
+    assert_eq!(node.ask("locks"), "[]");
+    let mut holder = diskeyval();
+    let _job =
+        Job::of(holder.args(["client", "--connect", &connect, "--certs", dir.path()]), "jobs").running();
     assert_eq!(client(&["lock", "jobs", "0", "true"]).status.code(), Some(124));
 }
 
 #[test]
 fn who_has_lost_a_lock_is_told_so() {
-    let dir = Scratch::with_certs(&NAMES);
-    let [mut paused, mut other, _third] = three(&dir, &[]);
-    until("it has the lock", || paused.ask("lock jobs 2").starts_with("ok "));
-    paused.signal(Signal::STOP);
-    // The other one waits until the lease of the first has ended.
-    until("another one has it", || other.ask("lock jobs 60").starts_with("ok "));
-    paused.signal(Signal::CONT);
-    assert_eq!(
-        paused.ask("unlock jobs"),
-        "refused: the lock \"jobs\" was lost before: another process may have held it meanwhile"
-    );
-    assert!(other.ask("unlock jobs").starts_with("ok "));
+    let dir = Scratch::with_certs(&["n1"]);
+    let socket = dir.file("control.sock");
+    let mut node = Node::start(&dir, "n1", 0, &[], &["--control", &socket]);
+    node.set("k", "v");
+    let job = Job::of(diskeyval().args(["ctl", "--control", &socket]), "jobs").running();
+    // The command ends before its `ctl` has noticed anything.
+    job.0.signal(Signal::STOP);
+    assert!(node.ask("unlock --force jobs").starts_with("ok "));
+    let Job(mut ctl) = job;
+    ctl.input = None;
+    ctl.signal(Signal::CONT);
+    ctl.error("error: the lock \"jobs\" was lost");
+    assert_eq!(ctl.ended().code(), Some(123));
 }
 
 #[test]

@@ -1,6 +1,8 @@
 //! Nodes that run as services, operated by `diskeyval ctl`.
 
 #[cfg(target_os = "linux")]
+mod kept_locks;
+#[cfg(target_os = "linux")]
 mod lost_locks;
 #[cfg(target_os = "linux")]
 mod transparency;
@@ -15,6 +17,7 @@ use std::thread;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
+use crate::common::job::Job;
 use crate::common::*;
 
 /// A node without a terminal, as a service manager starts it.
@@ -241,21 +244,19 @@ fn a_node_without_a_directory_has_its_control_socket_elsewhere() {
 #[test]
 fn a_lock_is_not_taken_for_a_caller_who_has_left() {
     let (_dir, node) = Service::alone();
-    node.does(&["lock", "jobs", "3600"], "ok ");
-    for command in [&["lock", "jobs", "3600"][..], &["lock", "jobs", "3600", "true"]] {
-        let mut waiting = node.begin(command);
-        node.is_wanted_by(2);
-        kill_process(Pid::from_child(&waiting), Signal::TERM).expect("it waits");
-        waiting.wait().expect("a child");
-        node.is_wanted_by(1);
-    }
+    node.does(&["set", "k", "v"], "ok ");
+    let holder = Job::at(&node.data, "jobs").running();
+    let mut waiting = node.begin(&["lock", "jobs", "3600", "true"]);
+    node.is_wanted_by(2);
+    kill_process(Pid::from_child(&waiting), Signal::TERM).expect("it waits");
+    waiting.wait().expect("a child");
+    node.is_wanted_by(1);
     // Many can wait, and keep nobody else out.
     let mut waiting: Vec<_> = (0..20).map(|_| node.begin(&["lock", "jobs", "3600", "true"])).collect();
     node.is_wanted_by(21);
-    node.does(&["unlock", "jobs"], "ok ");
+    assert_eq!(holder.finish(), Some(0));
     waiting.iter_mut().for_each(|job| assert!(job.wait().expect("a child").success()));
-    node.does(&["lock", "jobs", "60"], "ok ");
-    node.is_wanted_by(1);
+    node.is_wanted_by(0);
 }
 
 #[test]

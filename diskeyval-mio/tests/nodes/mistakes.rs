@@ -142,8 +142,8 @@ fn the_prompt_of_ctl_asks_before_a_deletion_and_leaves_the_node_running() {
 }
 
 #[test]
-fn a_batch_fails_where_an_addition_would_and_a_lock_without_a_wait_has_a_usable_ttl() {
-    use crate::common::{Node, Scratch, diskeyval, run, until};
+fn a_batch_fails_where_an_addition_would() {
+    use crate::common::{Node, Scratch, diskeyval, run};
 
     let dir = Scratch::new();
     let mut node =
@@ -159,12 +159,4 @@ fn a_batch_fails_where_an_addition_would_and_a_lock_without_a_wait_has_a_usable_
         let done = run(&["ctl", "--data", dir.path(), "batch", batch]);
         assert!(done.status.code() == Some(code) && done.stdout.starts_with(b"{"), "{done:?}");
     }
-
-    until("the lock lives for more than a second", || {
-        node.ask("lock job 0.01");
-        let state = node.json("state");
-        let key = state.as_object().and_then(|keys| keys.keys().find(|key| key.contains("job")));
-        let ttl = key.map(|key| node.ask(serde_json::json!(["ttl", key]).to_string()));
-        ttl.and_then(|ttl| ttl.strip_prefix("ttl ")?.parse().ok()).is_some_and(|ttl: f64| ttl > 1.0)
-    });
 }

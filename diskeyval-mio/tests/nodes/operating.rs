@@ -9,6 +9,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::common::dev::Dev;
+use crate::common::job::Job;
 use crate::common::*;
 
 const CALLERS: [&str; 2] = ["ctl", "client"];
@@ -89,7 +90,7 @@ fn prefixes_of_many_pages_are_listed_exported_imported_and_deleted() {
 fn an_export_keeps_ttls_and_leaves_out_locks() {
     let dev = Dev::start(&[]);
     dev.ask("ctl", &["setex", "600", "session", "ada"]);
-    dev.ask("ctl", &["lock", "jobs", "600"]);
+    let _job = Job::of(&mut dev.command("ctl", &[]), "jobs").running();
     assert_eq!(dev.ask("ctl", &["export", "", "all.jsonl"]), "ok 1\n");
     dev.fails("ctl", &["export", "", "all.jsonl"], 1, "exists already");
     let of_client = dev.command("client", &["export", ""]).output().expect("it runs");

@@ -252,14 +252,24 @@ fn clients_cannot_change_the_key_of_a_lock() {
     let key = text(
         &node.scan(KeyRange::prefix("lock/"), diskeyval_mio::Read::Linearizable).expect("a page").pairs[0].0,
     );
+    assert_eq!(ask(&mut client, "SET k 1").expect("a reply"), "+OK");
     for request in [
         format!("DEL {key}"),
         format!("SET {key} mine"),
         format!("RENAME {key} k"),
         format!("EXPIRE {key} 1"),
+        format!("UNLINK k {key}"),
+        format!("GETDEL {key}"),
+        format!("GETEX {key} PX 1"),
+        format!("PERSIST {key}"),
+        format!("APPEND {key} more"),
+        format!("MSET k 1 {key} mine"),
+        format!("RENAME k {key}"),
+        format!("DELEX {key}"),
+        format!(r#"EVAL "return redis.call('DEL', ARGV[1])" 0 {key}"#),
     ] {
         let reply = ask(&mut client, &request).expect("a reply");
-        assert!(reply.starts_with('-'), "{request}: {reply}");
+        assert!(reply.starts_with('-') && reply.contains("belongs to a lock"), "{request}: {reply}");
     }
     assert_eq!(ask(&mut client, "SET lock/mine 1").expect("a reply"), "+OK");
     assert!(node.try_lock("job", AGES).expect("an answer").is_none());

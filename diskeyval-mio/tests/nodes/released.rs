@@ -180,7 +180,7 @@ impl Release {
     }
 
     /// Checks that the keys mean what they meant to the release, and can be changed.
-    fn goes_on(&self, node: &mut Node) {
+    fn goes_on(&self, node: &mut Node, data: &str) {
         let mut port = None;
         until("the Redis port is open", || {
             port = redis::connect(self.redis_port).ok();
@@ -202,7 +202,7 @@ impl Release {
                 assert_eq!(redis::ask(&mut port, &request).expect("a reply"), reply, "{request}");
             }
         }
-        assert!(node.ask("lock job 60").starts_with("ok "));
+        succeeds(&["ctl", "--data", data, "lock", "job", "60", "true"]);
     }
 }
 
@@ -238,7 +238,7 @@ fn the_directory_of_a_fixed_member_of_each_release_opens_whole() {
         let mut node = release.member(&release.directory("member"));
         assert_eq!(pairs(&mut node), release.pairs("member"));
         assert_keys_expire(&mut node);
-        release.goes_on(&mut node);
+        release.goes_on(&mut node, &release.dir.file("member"));
     }
 }
 
@@ -249,7 +249,7 @@ fn the_directory_of_a_replica_of_each_release_opens_whole() {
         let mut node = release.replica(&release.directory("replica"), &[port], port);
         assert_eq!(pairs(&mut node), release.pairs("replica"));
         assert_keys_expire(&mut node);
-        release.goes_on(&mut node);
+        release.goes_on(&mut node, &release.dir.file("replica"));
     }
 }
 
@@ -277,7 +277,7 @@ fn the_directory_of_an_observer_of_each_release_has_all_keys() {
         let mut node = release.replica(&data, &[port], port);
         assert_eq!(pairs(&mut node), release.pairs("replica"));
         assert_keys_expire(&mut node);
-        release.goes_on(&mut node);
+        release.goes_on(&mut node, &data);
     }
 }
 
@@ -296,7 +296,7 @@ fn the_backup_of_each_release_restores_whole() {
         }
         let mut node = release.member(&data);
         assert_eq!(pairs(&mut node), expected);
-        release.goes_on(&mut node);
+        release.goes_on(&mut node, &data);
     }
 }
 
@@ -313,7 +313,7 @@ fn the_export_of_each_release_imports_whole() {
         succeeds(&["ctl", "--data", &data, "import", &release.file("export.jsonl")]);
         assert_eq!(without_revisions(pairs(&mut node)), without_revisions(release.pairs("member")));
         assert_keys_expire(&mut node);
-        release.goes_on(&mut node);
+        release.goes_on(&mut node, &data);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Operators can tell the processes of a service apart, although their clients have one name.
 
-use crate::common::{Node, Scratch, diskeyval, ports, until};
+use crate::common::job::Job;
+use crate::common::{Node, Scratch, diskeyval, ports};
 
 #[test]
 fn locks_names_the_instance_or_else_the_process() {
@@ -10,14 +11,12 @@ fn locks_names_the_instance_or_else_the_process() {
     let client = |lock: &str, more: &[&str]| {
         let mut command = diskeyval();
         command.args(["client", "--connect", &format!("127.0.0.1:{port}"), "--certs", dir.path()]);
-        let mut client = Node::of(command.args(more));
-        until("it holds its lock", || client.ask(format!("lock {lock} 60")).starts_with("ok "));
-        client
+        Job::of(command.args(more), lock).running()
     };
     let clients = [client("a", &["--instance", "pod-1"]), client("b", &[])];
     let locks = node.json("locks");
     let [first, second] = [0, 1].map(|lock| &locks[lock]["holder"]);
     assert_eq!([&first["name"], &first["host"], &second["name"]], ["web", "pod-1", "web"]);
-    let process = format!("pid-{}", clients[1].pid().as_raw_nonzero());
+    let process = format!("pid-{}", clients[1].0.pid().as_raw_nonzero());
     assert!(second["host"].as_str().is_some_and(|host| host.ends_with(&process)), "{locks}");
 }

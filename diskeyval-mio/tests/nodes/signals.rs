@@ -250,15 +250,14 @@ fn a_holder_that_is_told_writes_on_and_hands_over_by_a_drop() {
 }
 
 #[test]
-fn an_explicit_end_releases_a_lock_that_is_not_dropped() {
-    let program = |mut config: Config| {
-        config.discovery.as_mut().expect("it has one").handover = TTL;
+fn an_explicit_end_does_not_release_a_lock_that_is_not_dropped() {
+    let program = |config| {
         let (node, _signals) = blocking(config);
         let _held = hold_until_told(&node);
         node.end();
         serve_for_ever()
     };
-    assert!(!Fleet::with(program).keeps_its_lock());
+    assert!(Fleet::with(program).keeps_its_lock());
 }
 
 #[test]
@@ -302,10 +301,20 @@ fn a_program_that_never_waits_again_is_ended_by_the_library() {
 }
 
 #[test]
-fn a_lock_that_the_node_itself_holds_ends_with_the_node() {
-    let dir = common::Scratch::with_certs(&common::NAMES);
-    let [mut holder, mut next, _third] = common::three(&dir, &[]);
-    until("it has the lock", || holder.ask("lock job 3600").starts_with("ok "));
-    holder.ends_on(Signal::TERM);
-    until("the lock passes on", || next.ask("lock job 1").starts_with("ok "));
+fn a_program_that_runs_alone_does_not_make_its_next_run_wait_for_its_lock() {
+    let start = |dir: &str| blocking(Config::new("n1").expect("an id").alone().persist(dir));
+    if let Ok(dir) = env::var(CONFIG) {
+        let (node, _signals) = start(&dir);
+        let _lock = node.with_timeout(PATIENCE).lock("job", TTL).expect("it is free");
+        serve_for_ever();
+    }
+    let (dir, mut command) =
+        (common::Scratch::new(), Command::new(env::current_exe().expect("this program")));
+    command.args(["--exact", thread::current().name().expect("the test"), "--nocapture"]);
+    for _ in 0..2 {
+        let mut program = common::Node::of(command.env(CONFIG, dir.path()));
+        program.error("serves");
+        program.signal(Signal::TERM);
+        assert_eq!(program.ended().signal(), Some(Signal::TERM.as_raw()));
+    }
 }

@@ -5,6 +5,7 @@ mod model;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
+use crate::common::job::Job;
 use crate::common::redis::{ask, connect};
 use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
 
@@ -12,6 +13,16 @@ fn alone() -> Node {
     let mut node = Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s"]));
     node.set("other", "stays");
     node
+}
+
+/// Starts a node, and returns it with a function that starts a command with its lock `job`.
+fn with_jobs() -> (Node, impl Fn() -> Job) {
+    let dir = Scratch::new();
+    let mut node = diskeyval();
+    let mut node =
+        Node::of(node.args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", dir.path()]));
+    node.set("other", "stays");
+    (node, move || Job::at(dir.path(), "job").running())
 }
 
 /// Returns the revision of the last write.
@@ -67,10 +78,11 @@ fn a_deletion_after_the_mistake_stays() {
 
 #[test]
 fn a_deleted_key_is_listed_however_its_later_values_have_ended() {
-    let mut node = alone();
+    let (mut node, job) = with_jobs();
     let before = write(&mut node, &["set other 2"]);
     let mistake = write(&mut node, &["set p/a 1", "delete p/a"]);
-    write(&mut node, &["setex 0.05 p/a 2", "setex 0.05 p/never-deleted 3", "lock job 600", "unlock job"]);
+    write(&mut node, &["setex 0.05 p/a 2", "setex 0.05 p/never-deleted 3"]);
+    assert_eq!(job().finish(), Some(0));
     until("the keys expire", || node.json("state") == json!({"other": "2"}));
 
     // Nobody misses a key that has only expired, or a lock that has come and gone.
@@ -80,9 +92,11 @@ fn a_deleted_key_is_listed_however_its_later_values_have_ended() {
 
 #[test]
 fn no_key_outlives_its_ttl_and_no_lock_returns() {
-    let mut node = alone();
-    let before = write(&mut node, &["lock job 600", "setex 600 long 1", "setex 0.05 short 2"]);
-    write(&mut node, &["delete long", "unlock job"]);
+    let (mut node, job) = with_jobs();
+    let holder = job();
+    let before = write(&mut node, &["setex 600 long 1", "setex 0.05 short 2"]);
+    write(&mut node, &["delete long"]);
+    assert_eq!(holder.finish(), Some(0));
     until("the key expires", || node.ask("get short") == "absent");
 
     let undone = undo(&mut node, &format!("\"\" {before} --overwrite"));

@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::{Command, Output};
 
+use crate::common::job::Job;
 use crate::common::replicas::{replica, scratch};
 use crate::common::{Node, Scratch, diskeyval, ports, text, until};
 
@@ -71,8 +72,8 @@ fn bytes_after_a_backup_are_refused_with_the_length_that_mends_it() {
 #[test]
 fn the_export_of_a_backup_counts_the_keys_that_it_leaves_out() {
     let dir = scratch();
-    let mut node = serving(&dir);
-    assert!(node.ask("lock job 600").starts_with("ok "));
+    let _node = serving(&dir);
+    let _job = Job::at(&dir.file("data"), "job").running();
     let all = shell(&dir, "$0 ctl backup saved > /dev/null && $0 backup export saved ''");
     assert_eq!(
         (text(&all.stdout).lines().count(), &text(&all.stderr)[..]),
@@ -135,9 +136,19 @@ fn no_listing_or_message_has_a_character_that_reorders_text() {
     let mut node = serving(&dir);
     let key = "a\u{202e}b";
     node.set(key, key);
-    assert!(node.ask(format!("lock {key} 600")).starts_with("ok "));
-    let commands =
-        ["keys a", "scan a", "export a", "largest", "usage", "locks", "history K", "get K", "K", "unlock K2"];
+    let _job = Job::at(&dir.file("data"), key).running();
+    let commands = [
+        "keys a",
+        "scan a",
+        "export a",
+        "largest",
+        "usage",
+        "locks",
+        "history K",
+        "get K",
+        "K",
+        "unlock --force K2",
+    ];
     for (command, pretty) in
         commands.into_iter().flat_map(|command| [(command, "always"), (command, "never")])
     {

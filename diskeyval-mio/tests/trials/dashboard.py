@@ -77,7 +77,7 @@ def check(diskeyval: str, stack: contextlib.ExitStack) -> None:
     (directory / "prometheus.yml").write_text(json.dumps({"scrape_configs": [job]}))
     start("prometheus", f"--config.file prometheus.yml --storage.tsdb.path tsdb --web.listen-address {prometheus}")
     until_none(load)
-    start(diskeyval, "ctl --data 0 lock job 600")
+    start(diskeyval, "ctl --data 0 lock job 600 sleep 600")
     start(diskeyval, f"client --connect {peers[1]} --secret-file secret --name web watch quiet/")
     panels = json.loads(DASHBOARD.read_text())["panels"]
     queries = [(panel["title"], one["refId"], one["expr"]) for panel in panels for one in panel["targets"]]

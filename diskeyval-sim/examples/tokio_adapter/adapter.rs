@@ -60,7 +60,7 @@ impl Store {
         Ok(Store::spawn(spawn_blocking(start).await.expect("the start does not panic")?, None, wakeup))
     }
 
-    /// Releases the locks, hands over, and waits until addresses and directory are free.
+    /// Ends the leases, hands over, and waits until addresses and directory are free.
     pub(crate) async fn end(&self) {
         self.handle.release_and_stop();
         self.handle.wait_end().await;
@@ -79,7 +79,7 @@ impl Store {
 
 impl Drop for Store {
     fn drop(&mut self) {
-        self.handle.release_and_stop();
+        self.handle.abandon();
     }
 }
 

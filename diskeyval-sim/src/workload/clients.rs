@@ -508,7 +508,9 @@ pub(crate) fn tell(answer: &Answer) -> String {
             format!("{} updates up to {position}", updates.len())
         }
         Answer::Watched(Ok(Watched::Gap { view })) => format!("a gap up to {}", view.position()),
-        Answer::LeasesSpared(are_spared) => if *are_spared { "spared" } else { "not spared" }.into(),
+        Answer::LeasesSpared(are_contested) => {
+            if *are_contested { "spared" } else { "spared, uncontested" }.into()
+        }
         Answer::LookedUp(Ok(found)) => format!("{} keys at revision {}", found.keys.len(), found.revision),
         Answer::Viewed(Ok(view)) => format!("{} keys at revision {}", view.len(), view.revision()),
         Answer::Scanned(Ok(page)) => {

@@ -104,7 +104,7 @@ impl Node {
     /// # Cancellation
     /// The node leaves once the future was polled, even if the future is dropped.
     pub async fn leave(&self) {
-        self.handle.link().leave();
+        self.handle.leave();
         self.end().await;
     }
 

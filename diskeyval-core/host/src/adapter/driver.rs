@@ -14,7 +14,7 @@ use diskeyval_proto::{
 };
 use tracing::{debug, error, warn};
 
-use crate::api::handle::{Link, Promise};
+use crate::api::handle::{Link, Promise, note_driver_thread};
 use crate::disk::thread::DiskThread;
 use crate::disk::worker::panic_message;
 use crate::driver::inbox::Inbox;
@@ -105,6 +105,7 @@ impl Driver {
     /// Handles what has arrived, without blocking. Returns why the node has ended, once it has and all its connections are closed.
     /// A panic ends the node, and does not reach the caller.
     pub fn turn(&mut self, io: &mut dyn Io) -> Option<StopReason> {
+        note_driver_thread();
         match catch_unwind(AssertUnwindSafe(|| self.step(io))) {
             Ok(None) => {}
             Ok(Some(end)) => self.begin_end(io, end),

@@ -23,6 +23,7 @@ mod predecessor;
 mod published;
 mod ranges;
 mod registration;
+mod releases;
 mod service;
 mod shutdown;
 mod subscription;
@@ -31,11 +32,11 @@ mod tests;
 mod transaction;
 mod watcher;
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, Once, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -54,7 +55,11 @@ pub use mirror::{Mirror, MirrorView};
 pub(crate) use pending::simulated::{DropWatch, reset_yields};
 pub use pending::{Pending, Promise, ReadAnswer};
 pub use published::Published;
+use releases::Releases;
+pub(crate) use releases::note_driver_thread;
 pub use shutdown::shut_down;
+#[cfg(feature = "inspect")]
+pub(crate) use shutdown::stop_after_holders;
 pub use subscription::{Subscribers, Subscription};
 pub use transaction::Transaction;
 use transaction::TransactionQueues;
@@ -125,9 +130,14 @@ pub struct Link {
     pub(crate) runtime: Box<dyn Runtime>,
     /// The certificates in use, and their files.
     renewal: Option<Mutex<Renewal>>,
-    /// The locks that commands have taken.
-    pub(crate) locks: Mutex<BTreeMap<Vec<u8>, Lock>>,
     pub(crate) held_leases: HeldLeases,
+    releases: Releases,
+    /// The first step of a shutdown.
+    recall: Once,
+    /// A stop is waiting for the program to drop its locks.
+    waits_for_holders: AtomicBool,
+    /// The node leaves its cluster when it stops.
+    leaves: AtomicBool,
     key_watches: KeyWatches,
     latest_revision: Arc<Mutex<mirror::LatestRevision>>,
     /// Each registration that watches its key has a clone.
@@ -191,8 +201,11 @@ impl Link {
             clock: runtime.clock(),
             runtime: Box::new(runtime),
             renewal: renewal.map(Mutex::new),
-            locks: Mutex::default(),
             held_leases: HeldLeases::default(),
+            releases: Releases::default(),
+            recall: Once::new(),
+            waits_for_holders: AtomicBool::new(false),
+            leaves: AtomicBool::new(false),
             key_watches: KeyWatches::default(),
             latest_revision: Arc::default(),
             watching_registrations: Arc::default(),
@@ -208,16 +221,6 @@ impl Link {
     pub fn with_flight(self, flight: Option<FlightHandle>) -> Link {
         flight.iter().for_each(|flight| self.inbox.set_clock(flight.clock()));
         Link { flight, ..self }
-    }
-
-    /// Asks the engine to stop. Does not wait: the driver publishes the end.
-    pub fn stop(&self) {
-        self.inbox.stop(|| Promise::new::<()>(|_| None).0);
-    }
-
-    /// Asks the engine to leave its cluster and stop, unless it was asked to stop before.
-    pub fn leave(&self) {
-        self.inbox.stop_by(Request::Leave, || Promise::new::<()>(|_| None).0);
     }
 
     /// Takes the requests that were sent since the last call. This is for tests that have no driver.
@@ -243,8 +246,7 @@ impl Link {
         self.inbox.end(end);
         self.published.change(|state| state.end(end.clone()));
         self.subscribers.close();
-        // Break the `Arc` cycle through held locks.
-        drop(std::mem::take(&mut *lock(&self.locks)));
+        self.held_leases.clear();
     }
 }
 

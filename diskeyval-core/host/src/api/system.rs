@@ -63,6 +63,8 @@ pub enum Rare {
 pub(crate) enum Ending {
     KeepSignal(Arc<Receiver>),
     ShutDown,
+    /// The program has asked for the end while it holds locks.
+    StopAfterHolders,
 }
 
 /// Who takes a signal.
@@ -96,7 +98,14 @@ impl System {
         (chance % 4 < quarters).then_some(number.into())
     }
 
-    /// Lets the library stop the node, as the command `shutdown` does.
+    pub(crate) fn stop_after_holders(&mut self) {
+        // A shutdown that is due waits for the holders, too.
+        if !matches!(self.ending, Some(Ending::ShutDown)) {
+            self.ending = Some(Ending::StopAfterHolders);
+        }
+    }
+
+    /// Lets the library stop the node, as a signal does.
     pub fn shut_down(&mut self) {
         self.ending = Some(Ending::ShutDown);
     }

@@ -45,8 +45,7 @@ pub(super) fn answer_while(node: &dyn Operate, request: Request, is_caller_waiti
         Request::SetExpiring { key, value, ttl } => expiry::set(node, key, value, ttl),
         Request::Expire { key, expiry } => expiry::expire(node, key, expiry),
         Request::Ttl { key } => expiry::ttl(node, &key),
-        Request::Lock { name, ttl } => expiry::lock(node, &name, ttl, is_caller_waiting),
-        Request::Unlock { name } => expiry::unlock(node, &name),
+        Request::Lock { .. } => Ok(error_reply(expiry::LOCK_NEEDS_COMMAND)),
         Request::Scan { range, limit } => ranges::scan(node, range, limit),
         Request::Count { range } => ranges::count(node, &range),
         Request::Changes { range, after, within } => {

@@ -83,6 +83,10 @@ impl Fields {
         }
     }
 
+    fn written_key(&mut self, name: &str) -> Result<Option<Vec<u8>>, String> {
+        self.text(name)?.map(|key| expiry::protect_lock(&key).map(|()| key)).transpose()
+    }
+
     fn number<T>(&mut self, name: &str, read: impl Fn(&Value) -> Option<T>) -> Result<Option<T>, String> {
         let Some(given) = self.0.remove(name) else { return Ok(None) };
         read(&given).map(Some).ok_or_else(|| format!("`{name}` takes a whole number"))
@@ -99,7 +103,7 @@ fn operation(given: Value) -> Result<Op, String> {
         }
         (Some(_), Some(_)) => return Err("`hex` takes the place of `value`".to_owned()),
     };
-    let op = if let Some(key) = fields.text("set")? {
+    let op = if let Some(key) = fields.written_key("set")? {
         let value = value.ok_or("`set` needs a `value`")?;
         match fields.0.remove("seconds") {
             Some(given) => Op::set(key, value).expires(expiry::seconds(given.to_string().as_bytes())?),
@@ -120,9 +124,9 @@ fn operation(given: Value) -> Result<Op, String> {
         }
     } else if value.is_some() {
         return Err("`value` belongs to `set` or `check`".to_owned());
-    } else if let Some(key) = fields.text("add")? {
+    } else if let Some(key) = fields.written_key("add")? {
         Op::add(key, fields.number("by", Value::as_i64)?.ok_or("`add` needs a number `by`")?)
-    } else if let Some(key) = fields.text("delete")? {
+    } else if let Some(key) = fields.written_key("delete")? {
         Op::delete(key)
     } else {
         return Err("it is no `check`, `set`, `add` or `delete`".to_owned());

@@ -1,8 +1,9 @@
 //! A valid command, from a line or from separate words.
 
+use super::expiry::protect_lock;
 use super::kinds::Further;
 use super::request::Request;
-use super::row::Action;
+use super::row::{Action, Group};
 use super::syntax::{self, Reading};
 use super::{Arguments, CallerCommand, Command, Mistake, Operate, Response, error_reply, text};
 use crate::disk::text_files::describe_lookalike;
@@ -51,6 +52,9 @@ impl Call {
     }
 
     fn new((given, warning): Reading) -> Result<Call, Mistake> {
+        if given.row.group == Group::Keys && !given.row.only_reads() {
+            given.typed().filter(|(kind, _)| kind.is_key()).try_for_each(|(_, key)| protect_lock(key))?;
+        }
         let (for_node, mut for_caller) = match given.row.action {
             Action::Run(_) => (Some(Command::Further(Further(given.clone()))), None),
             Action::Request(make) => (Some(Command::Request(make(&given)?)), None),

@@ -1,4 +1,5 @@
 //! `delete --prefix`: saves and deletes keys page by page, for as long as its caller waits. A key that is created meanwhile may stay.
+//! The keys of locks stay, since their holders still work.
 //!
 //! The copy must never pass an older value for the last one. So a key is deleted only at its saved revision. The keys that programs
 //! have written meanwhile are saved once more, as doubtful, and deleted without a condition: a busy key would never match.
@@ -12,6 +13,7 @@ use super::history::replay;
 use super::retries::Steps;
 use super::safety_copy::{self, NewPage, Pair, Writer};
 use super::{Awaited, Operate, caller_has_left, text};
+use crate::api::lock_queue::QUEUES;
 use crate::disk::deleted::Deleted;
 use crate::log;
 
@@ -63,11 +65,16 @@ impl Deletion<'_> {
             if !self.steps.may_have_written {
                 (self.before, self.until) = (page.revision, page.revision);
             }
-            let keys: Vec<Bytes> = page.pairs.iter().map(|(key, _)| key.clone()).collect();
+            let rest =
+                page.pairs.last().filter(|_| page.next.is_some()).map(|(last, _)| range.rest(last, false));
+            let keys: Vec<Bytes> =
+                page.pairs.into_iter().map(|(key, _)| key).filter(|key| !is_lock_key(key)).collect();
             if keys.is_empty() {
-                return Ok(());
+                let Some(rest) = rest else { return Ok(()) };
+                range = rest;
+                continue;
             }
-            if page.next.is_some() && !self.steps.may_have_written {
+            if rest.is_some() && !self.steps.may_have_written {
                 info!(target: log::HANDLE, node = %self.node.id(), "`delete --prefix {}` begins after revision {}", text::quoted(prefix), self.before);
             }
             if std::mem::take(&mut wants_copy) {
@@ -89,10 +96,8 @@ impl Deletion<'_> {
                 Some(copy) => self.save_and_delete(copy, &keys, &range)?,
                 None => drop(self.write(&Vec::from_iter(keys.iter().cloned().map(Op::delete)))?),
             }
-            match keys.last().filter(|_| page.next.is_some()) {
-                Some(last) => range = range.rest(last, false),
-                None => return Ok(()),
-            }
+            let Some(rest) = rest else { return Ok(()) };
+            range = rest;
         }
     }
 
@@ -143,9 +148,7 @@ impl Deletion<'_> {
             updates.extend((update.revision == self.until).then_some(update));
         })?;
         let pairs = updates.iter().filter_map(|update| {
-            let lifetime =
-                if is_lock_key(&update.key) { Lifetime::Leased } else { view.lifetime_before(update) };
-            Some((&update.key[..], &update.previous.as_ref()?.value[..], lifetime))
+            Some((&update.key[..], &update.previous.as_ref()?.value[..], view.lifetime_before(update)))
         });
         copy.save(&[NewPage::deleted(self.until, pairs.collect())]).map_err(without_copy)
     }
@@ -153,7 +156,7 @@ impl Deletion<'_> {
 
 /// Returns a key as a view has it.
 fn pair<'v>(view: &'v View, key: &'v Bytes) -> Option<Pair<'v>> {
-    let lifetime = match view.has_lease(key) || is_lock_key(key) {
+    let lifetime = match view.has_lease(key) {
         true => Lifetime::Leased,
         false => view.expires_in(key).map_or(Lifetime::Unlimited, Lifetime::Left),
     };
@@ -164,6 +167,25 @@ fn pair<'v>(view: &'v View, key: &'v Bytes) -> Option<Pair<'v>> {
 fn save(copy: &Writer, view: &View, is_doubtful: bool, pairs: Vec<Pair<'_>>) -> Result<(), Error> {
     copy.save(&[NewPage { revision: view.revision(), deleted_at: None, is_doubtful, pairs }])
         .map_err(without_copy)
+}
+
+/// Answers with the number of keys that a deletion would take.
+pub(super) fn count(node: &dyn Operate, prefix: &[u8]) -> Result<String, Error> {
+    let mut count = node.scan(Scan::from(KeyRange::prefix(prefix)).count_only())?.count;
+    let queues = QUEUES.as_bytes();
+    let overlap =
+        if queues.starts_with(prefix) { Some(queues) } else { prefix.starts_with(queues).then_some(prefix) };
+    let mut next = overlap.map(|prefix| Scan::from(KeyRange::prefix(prefix)).keys_only());
+    while let Some(scan) = next {
+        let page = node.scan(scan)?;
+        count = page
+            .pairs
+            .iter()
+            .filter(|(key, _)| is_lock_key(key))
+            .fold(count, |count, _| count.saturating_sub(1));
+        next = page.next;
+    }
+    Ok(format!("count {count}"))
 }
 
 pub(super) fn delete_prefix(

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::internal::{ViewExt, whole};
-use diskeyval_proto::{Error, Expiry, Op, OpResult, Read, Refusal};
+use diskeyval_proto::internal::{ViewExt, is_lock_key, whole};
+use diskeyval_proto::{Error, Expiry, Op, OpResult, Read};
 
-use super::operate::{Awaited, Operate};
+use super::operate::Operate;
 use super::text;
 use crate::api::results::Commit;
 
@@ -43,23 +43,18 @@ pub const COMMAND_LOCK_TTL: Duration = Duration::from_secs(20);
 /// The time that such a command has to end when its lock is not renewed.
 pub const COMMAND_GRACE: Duration = Duration::from_secs(5);
 
-pub(super) fn lock(
-    node: &dyn Operate,
-    name: &[u8],
-    ttl: Duration,
-    is_caller_waiting: Awaited<'_>,
-) -> Result<String, Error> {
-    let taken = node.lock_while(name, ttl, is_caller_waiting)?;
-    Ok(taken.map_or_else(|| lock_busy_reply(name), |token| format!("ok {token}")))
-}
+/// Why `lock` needs a command, and why there is no plain `unlock`.
+pub const LOCK_NEEDS_COMMAND: &str = "a lock lasts for as long as a program runs, and is released when that ends: put the work into \
+    COMMAND of `diskeyval ctl lock K SECONDS COMMAND...`, or of `diskeyval client`";
 
-pub(super) fn unlock(node: &dyn Operate, name: &[u8]) -> Result<String, Error> {
-    let who = if node.is_client() { "client" } else { "node" };
-    match node.unlock(name) {
-        Ok(Some(token)) => Ok(format!("ok {token}")),
-        Ok(None) => Ok(format!("refused: this {who} holds no lock \"{}\"", text::escape(name))),
-        Err(Error::Refused(Refusal::LeaseEnded)) => Ok(lock_lost_reply(name)),
-        Err(error) => Err(error),
+/// Refuses to change a key in the queue of a lock, which would pass the lock on while its holder works.
+pub(super) fn protect_lock(key: &[u8]) -> Result<(), String> {
+    match is_lock_key(key) {
+        true => Err(
+            "the key belongs to a lock, which only its holder releases: `unlock --force K` takes a lock away"
+                .into(),
+        ),
+        false => Ok(()),
     }
 }
 

@@ -13,12 +13,8 @@ use diskeyval_proto::{
 
 use super::expiry::COMMAND_GRACE;
 use super::operate::{Held, Operate, caller_has_left, not_for_clients};
-use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, shut_down, wait};
+use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, wait};
 use crate::net::renewal::RenewalError;
-use crate::sync::lock;
-
-/// The shortest time to live of a lock that `lock` takes. A caller that does not want to wait must not lose the lock at the first delay.
-const MIN_LOCK_TTL: Duration = Duration::from_secs(2);
 
 impl Held for Lock {
     fn token(&self) -> u64 {
@@ -31,6 +27,10 @@ impl Held for Lock {
 
     fn remaining(&self) -> Option<Duration> {
         Some(self.lease().remaining())
+    }
+
+    fn is_void(&self) -> bool {
+        self.lease().is_void()
     }
 
     fn unlock(self: Box<Self>) -> Result<(), Error> {
@@ -78,24 +78,6 @@ impl<N: AsRef<Handle>> Operate for N {
         wait(self.as_ref().batch(batch))
     }
 
-    fn lock(&self, name: &[u8], ttl: Duration) -> Result<Option<u64>, Error> {
-        self.lock_while(name, ttl, &|| true)
-    }
-
-    fn lock_while(
-        &self,
-        name: &[u8],
-        ttl: Duration,
-        is_caller_waiting: Awaited<'_>,
-    ) -> Result<Option<u64>, Error> {
-        let handle = self.as_ref();
-        let end = Some(handle.now() + ttl);
-        let held = wait(handle.wait_for_lock(name, ttl.max(MIN_LOCK_TTL), end, is_caller_waiting))?;
-        let token = held.as_ref().map(Lock::token);
-        held.into_iter().for_each(|held| drop(lock(&handle.link().locks).insert(name.to_vec(), held)));
-        Ok(token)
-    }
-
     fn hold(
         &self,
         name: &[u8],
@@ -105,13 +87,7 @@ impl<N: AsRef<Handle>> Operate for N {
     ) -> Result<Option<Box<dyn Held>>, Error> {
         let handle = self.as_ref();
         let held = wait(handle.wait_for_lock(name, ttl, Some(handle.now() + timeout), is_caller_waiting))?;
-        Ok(held.map(|held| Box::new(held) as Box<dyn Held>))
-    }
-
-    fn unlock(&self, name: &[u8]) -> Result<Option<u64>, Error> {
-        let Some(held) = lock(&self.as_ref().link().locks).remove(name) else { return Ok(None) };
-        let token = held.token();
-        wait(held.unlock()).map(|()| Some(token))
+        Ok(held.inspect(Lock::lend).map(|held| Box::new(held) as Box<dyn Held>))
     }
 
     fn get_with(&self, key: Bytes, read: Read) -> Result<Option<Versioned>, Error> {
@@ -241,10 +217,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn quit(&self) {
-        let link = self.as_ref().link();
-        // The locks of `lock NAME` belong to the commands, which end here.
-        drop(std::mem::take(&mut *lock(&link.locks)));
-        wait(shut_down(link.clone()));
+        self.as_ref().release_and_stop();
         wait(self.as_ref().wait_end());
     }
 }

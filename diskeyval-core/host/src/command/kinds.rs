@@ -37,6 +37,8 @@ pub enum Command {
         prefix: Vec<u8>,
         /// Whether the node first saves the keys in its directory, for `undo`.
         saves_copy: bool,
+        /// The keys are only counted.
+        is_dry_run: bool,
     },
     /// Any other command.
     #[doc(hidden)]
@@ -82,7 +84,8 @@ impl Command {
             }
             Command::Locks => return locks::list(node).unwrap_or_else(failed),
             Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token),
-            Command::DeletePrefix { prefix, saves_copy } => {
+            Command::DeletePrefix { prefix, is_dry_run: true, .. } => deletion::count(node, &prefix),
+            Command::DeletePrefix { prefix, saves_copy, is_dry_run: false } => {
                 deletion::delete_prefix(node, &prefix, saves_copy, is_caller_waiting)
             }
             Command::Further(Further(given)) => match given.row.action {
@@ -101,8 +104,11 @@ pub(super) fn delete_prefix(given: &Arguments) -> Result<Command, String> {
         prefix if prefix.is_empty() => {
             Err("the prefix is empty, which would delete every key: name a prefix".into())
         }
-        _ if given.has("--dry-run") => Ok(Command::Request(Request::Count { range: given.prefix() })),
-        prefix => Ok(Command::DeletePrefix { prefix, saves_copy: !given.has("--no-copy") }),
+        prefix => Ok(Command::DeletePrefix {
+            prefix,
+            saves_copy: !given.has("--no-copy"),
+            is_dry_run: given.has("--dry-run"),
+        }),
     }
 }
 

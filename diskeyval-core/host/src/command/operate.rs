@@ -25,6 +25,8 @@ pub trait Held: Send {
     fn remaining(&self) -> Option<Duration> {
         None
     }
+    /// Returns `true` if the lock excludes nobody any more.
+    fn is_void(&self) -> bool;
     /// Releases the lock.
     ///
     /// # Errors
@@ -46,23 +48,7 @@ pub trait Operate {
         drop(batch);
         Err(Refusal::NotYet { why: "this program has no batches".to_owned() }.into())
     }
-    /// Takes a lock, and holds it until `unlock`. Returns its fencing token, or `None` if it was not free within `ttl`.
-    /// Its time to live is `ttl`, but at least 2 s.
-    fn lock(&self, name: &[u8], ttl: Duration) -> Result<Option<u64>, Error> {
-        let _ = (name, ttl);
-        Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
-    }
-    /// Takes a lock like `lock`, but gives up if the caller has left by its turn.
-    fn lock_while(
-        &self,
-        name: &[u8],
-        ttl: Duration,
-        is_caller_waiting: Awaited<'_>,
-    ) -> Result<Option<u64>, Error> {
-        let _ = is_caller_waiting;
-        self.lock(name, ttl)
-    }
-    /// Takes a lock and returns its guard; `unlock` cannot release this lock. Waits for `wait` at most.
+    /// Takes a lock and returns its guard. Waits for `wait` at most.
     fn hold(
         &self,
         name: &[u8],
@@ -72,11 +58,6 @@ pub trait Operate {
     ) -> Result<Option<Box<dyn Held>>, Error> {
         let _ = (name, ttl, wait, is_caller_waiting);
         Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
-    }
-    /// Releases a lock that `lock` has taken. Returns its fencing token, or `None` if there is none.
-    fn unlock(&self, name: &[u8]) -> Result<Option<u64>, Error> {
-        let _ = name;
-        Ok(None)
     }
     fn get_with(&self, key: Bytes, read: Read) -> Result<Option<Versioned>, Error>;
     fn view(&self) -> Result<View, Error>;

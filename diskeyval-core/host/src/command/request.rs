@@ -96,9 +96,6 @@ pub enum Request {
         name: Vec<u8>,
         ttl: Duration,
     },
-    Unlock {
-        name: Vec<u8>,
-    },
     /// The user has confirmed that data may be lost.
     Recover,
     Reload,
@@ -107,8 +104,8 @@ pub enum Request {
 }
 
 /// Each command with its arguments, its purpose and its answer.
-pub const COMMANDS: [[&str; 3]; 36] = {
-    let (mut commands, mut count, mut rows) = ([[""; 3]; 36], 0, TABLE);
+pub const COMMANDS: [[&str; 3]; 35] = {
+    let (mut commands, mut count, mut rows) = ([[""; 3]; 35], 0, TABLE);
     while let [row, rest @ ..] = rows {
         if row.is_request() {
             commands[count] = [row.form, row.does, row.answers];
@@ -232,7 +229,6 @@ mod tests {
             ("expire k", "`expire K SECONDS|never`"),
             ("expire k 5 6", "`expire K SECONDS|never`"),
             ("lock k 0", "between 0.01 and"),
-            ("unlock", "`unlock K`"),
         ] {
             let error = Request::parse(line.as_bytes()).expect_err(line);
             assert!(error.contains(why), "{line}: {error}");

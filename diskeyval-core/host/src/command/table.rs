@@ -53,18 +53,16 @@ pub(super) static TABLE: &[Row] = &[
     row("history K [LIMIT]", Keys, OperatorReads, "earlier values of K, the latest first", "JSON",
         Action::Run(history::of_key))
         .notes("it shows 100 values unless LIMIT is given, as far as the history of this node reaches"),
-    row("lock K SECONDS", Locks, AnyWrites, "waits that long for the lock K, and holds it until `unlock`", "ok TOKEN",
+    row("lock K SECONDS", Locks, AnyWrites, "with COMMAND... after it: runs that while it holds the lock K", "as COMMAND",
         Action::Request(|given| Ok(Request::Lock { name: given.bytes(0), ttl: given.ttl(1)? })))
-        .notes("SECONDS, but at least 2, is also the TTL: the lock is lost if its holder cannot renew it for so long; \
-            with a program and its arguments after SECONDS, `ctl` and `client` hold the lock while that runs"),
-    row("unlock K", Locks, AnyWrites, "releases the lock K", "ok TOKEN",
-        Action::Request(|given| Ok(Request::Unlock { name: given.bytes(0) })))
-        .notes("the node holds the lock, so any caller of this node releases it, also one that was refused; in a script, prefer \
-            `lock K SECONDS COMMAND`, or release only your own lock with `unlock --force K TOKEN`"),
+        .notes("`diskeyval ctl lock K SECONDS COMMAND...` waits that long for the lock, and releases it when COMMAND ends; so does \
+            `diskeyval client`"),
     row("locks", Locks, AnyReads, "holders and waiters of all locks", "JSON",
         Action::Command(|_| Ok(Command::Locks))),
     row("unlock --force K [TOKEN]", Locks, AnyWrites, "takes the lock K from its holder", "ok TOKEN HOLDER",
-        Action::Command(|given| Ok(Command::ForceUnlock { name: given.bytes(0), token: given.number(1) }))),
+        Action::Command(|given| Ok(Command::ForceUnlock { name: given.bytes(0), token: given.number(1) })))
+        .notes("that is for a holder that hangs; a script uses `diskeyval ctl lock K SECONDS COMMAND...`, which releases the lock when \
+            COMMAND ends"),
     row("keys PREFIX", Prefixes, AnyReads, "all keys with this prefix (\"\": all)", "one key a line",
         Action::Caller(|given| CallerCommand::Keys { prefix: given.bytes(0) })),
     row("scan PREFIX [LIMIT]", Prefixes, AnyReads, "keys with this prefix and their values, 1000 at most", "JSON",
@@ -80,7 +78,7 @@ pub(super) static TABLE: &[Row] = &[
         Action::Request(|given| Ok(Request::Watch { range: given.prefix() }))),
     row("delete --prefix PREFIX [--dry-run] [--no-copy]", Prefixes, AnyWrites, "removes all keys with this prefix", "ok REVISION COUNT",
         Action::Command(kinds::delete_prefix))
-        .notes("--dry-run only counts the keys; the node keeps a copy for `undo` for up to a day, unless --no-copy is given"),
+        .notes("the keys of locks stay; --dry-run only counts the keys; the node keeps a copy for `undo` for up to a day, unless --no-copy is given"),
     row("undo PREFIX REVISION [UNTIL] [--dry-run] [--overwrite]", Prefixes, OperatorWrites, "brings back the keys that were deleted after REVISION", "JSON",
         Action::Run(undo::undo))
         .notes("`undo PREFIX REVISION UNTIL` takes back the deletions in that range, with `--overwrite` all its writes, and leaves \

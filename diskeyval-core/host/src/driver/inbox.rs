@@ -44,6 +44,8 @@ pub enum InboxMessage<R> {
         /// The event.
         event: Event,
     },
+    /// The client has ended for its program: refuse the reads and watches that wait.
+    Retire,
 }
 
 /// Receives the answer to a request.
@@ -106,6 +108,8 @@ struct State<R> {
     /// Number of subscribers.
     listeners: usize,
     stopping: bool,
+    /// Only the ends of leases are admitted, and the request to stop.
+    is_retired: bool,
     /// Whether the driver may be waiting. Only then does a request cost the system call that wakes it.
     asleep: bool,
     end: Option<StopReason>,
@@ -126,6 +130,7 @@ impl<R: Requester> Inbox<R> {
             admission: Admission::new(limits),
             listeners: 0,
             stopping: false,
+            is_retired: false,
             asleep: false,
             end: None,
             leases: 0,
@@ -172,11 +177,27 @@ impl<R: Requester> Inbox<R> {
         self.lock().stopping
     }
 
+    /// Refuses all requests but the ends of leases from now on.
+    pub(crate) fn retire(&self) {
+        self.lock().is_retired = true;
+        self.push(InboxMessage::Retire);
+    }
+
+    pub(crate) fn is_retired(&self) -> bool {
+        self.lock().is_retired
+    }
+
     /// Adds a message. A request is refused at once if the node has ended or too many wait.
     pub fn push(&self, ask: InboxMessage<R>) {
         let mut state = self.lock();
         let admitted = match (&state.end, &ask) {
             (Some(end), _) => Err(end.refusal()),
+            (None, InboxMessage::Request { request, .. })
+                if state.is_retired
+                    && !matches!(request, Request::EndLease { .. } | Request::Unlock(..) | Request::Stop) =>
+            {
+                Err(Refusal::Stopped)
+            }
             (None, InboxMessage::Request { request, .. }) => state.admission.admit(request),
             (None, _) => Ok(()),
         };

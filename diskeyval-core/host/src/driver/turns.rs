@@ -339,6 +339,13 @@ impl<R: Requester> Turns<R> {
                     self.events.push(event);
                     continue;
                 }
+                InboxMessage::Retire => {
+                    // Writes get their answers within their time limits.
+                    let reads = self.tickets.extract_if(|outstanding| !outstanding.has_effect);
+                    self.answers
+                        .extend(reads.map(|read| (read.reply, Err(StopReason::Stopped.refusal().into()))));
+                    continue;
+                }
                 InboxMessage::Listen { changes } => Input::Listen { changes },
                 InboxMessage::Request { request, budget, mut reply } => {
                     if matches!(request, Request::Stop | Request::Leave) {

@@ -1,6 +1,7 @@
 //! The control socket, through which commands reach a node that has no terminal, such as a service.
 
 mod caller;
+mod job_descriptor;
 #[cfg(all(test, unix))]
 mod loopback;
 #[cfg_attr(not(unix), path = "control/loopback.rs")]

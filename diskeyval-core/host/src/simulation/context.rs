@@ -8,7 +8,9 @@ use bytes::Bytes;
 use diskeyval_proto::{Error, Instant, Limits, Request, Ticket};
 
 use super::timers::{Simulated, Timers};
-use crate::api::handle::{DropWatch, Handle, Link, NodeInfo, Promise, reset_yields, shut_down};
+use crate::api::handle::{
+    DropWatch, Handle, Link, NodeInfo, Promise, reset_yields, shut_down, stop_after_holders,
+};
 use crate::api::signals::EndedBy;
 use crate::api::system::{Ending, LocalRead, Signalled, System};
 use crate::clock::TimeSource;
@@ -91,16 +93,22 @@ impl Context {
         self.system().signals.is_some()
     }
 
-    /// Takes the task by which the library ends the node, if one is due.
-    pub fn take_ending(&self) -> Option<impl Future<Output = ()> + use<>> {
-        let (ending, link) = (self.system().ending.take()?, self.handle.link().clone());
-        Some(async move {
+    /// Takes the task by which the library ends the node, if one is due, and returns whether the program has asked for that end.
+    /// With `calls_end`, the process takes a signal itself and calls `end()`, whatever its other tasks are doing.
+    pub fn take_ending(&self, calls_end: bool) -> Option<(impl Future<Output = ()> + use<>, bool)> {
+        let (ending, handle) = (self.system().ending.take()?, self.handle.clone());
+        let is_asked = matches!(ending, Ending::StopAfterHolders);
+        let task = async move {
+            let link = handle.link().clone();
             match ending {
                 Ending::KeepSignal(receiver)
                     if receiver.ended_by(&*link.runtime).await == EndedBy::Program => {}
+                Ending::ShutDown if calls_end => handle.release_and_stop(),
                 Ending::KeepSignal(_) | Ending::ShutDown => shut_down(link).await,
+                Ending::StopAfterHolders => stop_after_holders(&link, async {}).await,
             }
-        })
+        };
+        Some((task, is_asked))
     }
 
     /// Gives an answer to its task, now or after a delay.
@@ -202,14 +210,14 @@ impl Context {
         held
     }
 
-    /// Returns the leases whose time the program may count on until its node stops, each with the time for which it is valid.
+    /// Returns the leases whose time the program may count on, each with the time for which it is valid.
     pub fn spared_leases(&self) -> Vec<(u64, Duration)> {
         let link = self.handle.link();
-        let spared = link.held_leases.spared().into_iter().filter(|_| !link.inbox.is_stopping());
+        let spared = link.held_leases.spared().into_iter();
         spared.map(|number| (number, link.published.read(|state| state.lease_left(number)))).collect()
     }
 
-    /// Returns the keys of the locks that the program has neither dropped nor ended with its node, each with its `remaining()`.
+    /// Returns the keys of the locks that the program has not dropped, each with its `remaining()`.
     pub fn held_locks(&self) -> Vec<(Bytes, Duration)> {
         let link = self.handle.link();
         let are_recalled = link.held_leases.are_recalled();
@@ -217,8 +225,6 @@ impl Context {
             true => Duration::ZERO,
             false => link.published.read(|state| state.lease_left(number)),
         };
-        let locks =
-            link.held_leases.locks().into_iter().filter(|_| are_recalled || !link.inbox.is_stopping());
-        locks.map(|(number, key)| (key, remaining(number))).collect()
+        link.held_leases.locks().into_iter().map(|(number, key)| (key, remaining(number))).collect()
     }
 }

@@ -192,6 +192,7 @@ impl Clone for Driver {
                 InboxMessage::Request { request: request.clone(), budget: *budget, reply: reply.copy() }
             }
             InboxMessage::Listen { changes } => InboxMessage::Listen { changes: *changes },
+            InboxMessage::Retire => InboxMessage::Retire,
             InboxMessage::Certificates { .. } | InboxMessage::Tell { .. } => unreachable!("there is no TLS"),
         };
         link.inbox.edit(|messages| messages.iter().for_each(|message| copy.inbox.push(copy_of(message))));

@@ -293,11 +293,10 @@ impl PendingRequests {
     }
 
     /// Ends all leases but these, which [`end_leases`](Self::end_leases) leaves alone from now on.
-    pub(crate) fn spare_leases(&mut self, ticket: impl Into<Asker>, handles: Vec<u64>) {
+    pub(crate) fn spare_leases(&mut self, handles: Vec<u64>) {
         // The end of a lease that waits for dropped writes still needs its renewals.
         self.leases.spared = handles.into_iter().chain(self.leases.releasing.iter().copied()).collect();
         self.end_unspared(self.now + ONE_ATTEMPT);
-        self.answer(ticket, Answer::LeasesSpared(true));
     }
 
     /// Returns `true` if a request ends a lease that was spared. A node that hands its role over still takes such a request.

@@ -47,7 +47,9 @@ pub(super) fn answer(answer: &Answer) -> String {
         | Answer::Journal(Err(error))
         | Answer::LookedUp(Err(error))
         | Answer::Watched(Err(error)) => error.to_string(),
-        Answer::LeasesSpared(are_spared) => if *are_spared { "spared" } else { "not spared" }.into(),
+        Answer::LeasesSpared(are_contested) => {
+            if *are_contested { "spared" } else { "spared, uncontested" }.into()
+        }
         Answer::LookedUp(Ok(found)) => format!("{} keys", found.keys.len()),
         Answer::Journal(Ok(page)) => format!("{} steps", page.steps.len()),
         Answer::Viewed(Ok(view)) => format!("{} keys at revision {}", view.len(), view.revision()),

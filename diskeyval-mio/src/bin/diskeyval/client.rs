@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal};
 use std::path::Path;
 
 use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Call, Operate, update_line};
+use diskeyval_host::command::{Operate, update_line};
 use diskeyval_host::{client_name, io_error_text, read_pem};
 use diskeyval_mio::{Client, ClientConfig, KeyRange, WatchEvent};
 use diskeyval_proto::internal::SmallSort;
@@ -24,11 +24,6 @@ pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
     let call = commands::read_arguments(&args.command).map_err(commands::reject)?;
     if let Some(done) = call.as_ref().and_then(|call| commands::help(call, true)) {
         return done;
-    }
-    if let Some(Request::Lock { .. }) = call.as_ref().and_then(Call::request) {
-        return Err(Failure::input(
-            "a lock ends with its client, here at once: give the command that needs the lock (`lock K SECONDS COMMAND...`), or all commands on the standard input of one client",
-        ));
     }
     let client = Client::connect(config(args)?).map_err(explain)?;
     let done = match &call {

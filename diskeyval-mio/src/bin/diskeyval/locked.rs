@@ -30,6 +30,9 @@ pub(crate) trait Tenure {
 
     /// Releases the lock. Returns `false` if it was lost before.
     fn release(self: Box<Self>) -> bool;
+
+    /// Releases the lock, and does not wait for a node that may hang.
+    fn give_up(self: Box<Self>);
 }
 
 /// When a command has to get SIGTERM and SIGKILL, so that it has ended before another process can have the lock.
@@ -56,6 +59,10 @@ impl Tenure for Box<dyn Held> {
     fn release(self: Box<Self>) -> bool {
         // Without an answer the lock ends with its time to live, and the command had it all the time.
         Held::unlock(*self) != Err(Error::Refused(Refusal::LeaseEnded))
+    }
+
+    fn give_up(self: Box<Self>) {
+        drop(self);
     }
 }
 
@@ -98,17 +105,36 @@ impl Job<'_> {
         let (name, program) = (text::escape(&self.name), self.program.to_string_lossy());
         let Some(validity) = lock.validity().filter(|validity| Clock::new().now() < validity.terminate_at)
         else {
+            lock.give_up();
             let why = format!("the lock \"{name}\" was lost before {program} was started");
             return Err(Failure::failed(why).without_lock());
         };
         let descendants = Descendants::adopt();
         let supervisor = Launcher::start(self.program, self.args, (TOKEN, token.to_string()))
-            .and_then(|launcher| Supervisor::new(launcher, descendants, validity.kill_at))
-            .map_err(|error| Failure::not_run(&program, &error))?;
-        let Ended { status, was_lost } = supervisor.wait(&mut *lock);
-        if was_lost || !lock.release() {
-            return Err(Failure::lock_lost(format!("the lock \"{name}\" was lost before {program} ended")));
-        }
+            .and_then(|launcher| Supervisor::new(launcher, descendants, validity.kill_at));
+        let ended = match supervisor {
+            Ok(supervisor) => supervisor.wait(&mut *lock),
+            Err(error) => {
+                lock.give_up();
+                return Err(Failure::not_run(&program, &error));
+            }
+        };
+        let lost = || Failure::lock_lost(format!("the lock \"{name}\" was lost before {program} ended"));
+        let status = match ended {
+            Ended::WithLock(status) => lock.release().then_some(status).ok_or_else(lost)?,
+            Ended::WithoutLock => {
+                lock.give_up();
+                return Err(lost());
+            }
+            Ended::Not { process } => {
+                // What is left of the lock still keeps others out.
+                std::mem::forget(lock);
+                return Err(Failure::lock_lost(format!(
+                    "the lock \"{name}\" was lost, but {program} runs on, since this user is not permitted to signal its process {process}: \
+                     end that process, and run `lock` as a user who can"
+                )));
+            }
+        };
         match (status.exit_status(), status.terminating_signal()) {
             (Some(0), _) => Ok(()),
             (_, Some(SIGINT)) => Err(Failure::interrupted()),

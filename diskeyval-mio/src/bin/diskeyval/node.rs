@@ -7,8 +7,8 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
 
+use diskeyval_host::CONTROL_SOCKET;
 use diskeyval_host::command::{BYE, Operate, max_line_len};
-use diskeyval_host::{CONTROL_SOCKET, shut_down, wait};
 use diskeyval_mio::{Address, Config, Driver, Event, Member, Node, NodeId, StartError, Term};
 use tracing::{Level, info, warn};
 
@@ -65,11 +65,6 @@ pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
     let fault = node.as_ref().and_then(Node::fault);
     let was_asked = node.as_ref().is_some_and(Node::is_stopping);
     if let Some(node) = node {
-        // A command may run under a lock of this node.
-        if matches!(ended, Ending::Signal) {
-            wait(shut_down(node.as_ref().link().clone()));
-            wait(node.as_ref().wait_end());
-        }
         node.quit();
         node.end();
     }

@@ -12,17 +12,16 @@ use crate::common::*;
 /// A script with a step that says when it gets SIGTERM. Both wait for the end of their input.
 const STEPS: &str = r#"sh -c 'trap "echo terminated >&2; exit" TERM; echo started >&2; cat'; cat"#;
 
-fn delete_the_key(node: &Service) {
-    let queue: serde_json::Value = serde_json::from_str(&node.does(&["scan", "lock/"], "{")).expect("JSON");
-    node.does(&["delete", queue["pairs"][0]["key"].as_str().expect("a key")], "ok ");
+fn take_the_lock(node: &Service) {
+    node.does(&["unlock", "--force", "job"], "ok ");
 }
 
 #[test]
-fn a_command_is_ended_when_the_key_of_its_lock_is_deleted() {
+fn a_command_is_ended_when_its_lock_is_taken_away() {
     let (_dir, node) = Service::alone();
     node.does(&["set", "k", "v"], "ok ");
     let mut job = node.job(STEPS);
-    delete_the_key(&node);
+    take_the_lock(&node);
     job.error("terminated");
     job.error("error: the lock \"job\" was lost");
     assert_eq!(job.ended().code(), Some(123));
@@ -38,7 +37,7 @@ fn a_ctl_of_an_earlier_release_gets_a_line_only_when_its_lock_is_lost() {
         BufReader::new(ctl.try_clone().expect("a socket")).lines().map(|line| line.expect("text"));
     ctl.write_all(b"attached lock job 60\n").expect("it reads");
     assert!(lines.next().is_some_and(|line| line.starts_with("ok ")));
-    delete_the_key(&node);
+    take_the_lock(&node);
     assert!(lines.next().is_some_and(|line| line.starts_with("refused: the lock \"job\" was lost")));
 }
 

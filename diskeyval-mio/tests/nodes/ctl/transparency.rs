@@ -214,7 +214,14 @@ fn a_command_inherits_what_it_would_without_a_lock() {
     let commands: [&[&OsStr]; 4] = [
         // Signals 1 to 32. With the first thread, glibc takes signal 33 for itself.
         &[word("sed"), word("-nE"), word(r"s/^(Sig[IB]..:).*(.{8})$/\1\2/p"), word("/proc/self/status")],
-        &[word("ls"), word("/proc/self/fd")],
+        // The descriptor that keeps the lock is the only further one, and has no number that scripts can name.
+        &[
+            word("sh"),
+            word("-c"),
+            word(
+                r#"ls /proc/self/fd | grep -x .; echo $(($(ls /proc/self/fd | wc -l) ${DISKEYVAL_LOCK_TOKEN:+- 1}))"#,
+            ),
+        ],
         &[word("sh"), word("-c"), word("env | grep -av '^_=\\|^DISKEYVAL_LOCK_TOKEN=' | sort")],
         &[word(&script), OsStr::from_bytes(b"\xff\n"), word(""), word("--help"), word("--")],
     ];

@@ -3,6 +3,7 @@
 use rustix::process::Signal;
 
 use super::{Fleet, runbook_at};
+use crate::common::job::Job;
 use crate::common::replicas::{replica, settle};
 use crate::common::{Node, diskeyval, ports, until};
 
@@ -46,33 +47,33 @@ fn the_dns_name_changes() {
 #[test]
 fn a_lock_passes_from_an_embedded_replica_to_a_client() {
     let (mut fleet, own) = (Fleet::with(&["--allow-client", "web"]), ports());
-    let token = |answer: String| {
-        answer.strip_prefix("ok ").and_then(|token| token.parse::<u64>().ok()).expect(&answer)
-    };
-    let old_token = token(fleet.nodes[0].ask("lock invoices 600"));
+    let old = Job::at(&fleet.data(0), "invoices");
+    let old_token = old.token();
     let mut successors = start_successors(&fleet, own, &[fleet.ports, own].concat());
 
     let mut runbook = runbook_at(3, "Move from embedded to separate nodes", &fleet.dir);
     runbook.follow();
     let addresses = own.map(|port| format!("127.0.0.1:{port}")).join(",");
-    let mut client = Node::of(diskeyval().current_dir(fleet.dir.path()).args([
-        "client",
-        "--name",
-        "web",
-        "--secret-file",
-        "secret",
-        "--connect",
-        &addresses,
-        "--timeout-ms",
-        "60s",
-    ]));
-    std::io::Write::write_all(client.input.as_mut().expect("open"), b"lock invoices 600\n").expect("sent");
+    let client = Job::of(
+        diskeyval().current_dir(fleet.dir.path()).args([
+            "client",
+            "--name",
+            "web",
+            "--secret-file",
+            "secret",
+            "--connect",
+            &addresses,
+            "--timeout-ms",
+            "60s",
+        ]),
+        "invoices",
+    );
     until("the client waits", || successors[0].json("locks")[0]["waiters"][0].is_object());
     runbook.follow();
     stop_old(&mut fleet, &mut successors[0], || {
-        assert_eq!(client.try_answer(), None, "the old holder still runs")
+        assert_eq!(client.0.try_answer(), None, "the old holder still runs")
     });
-    assert!(token(client.answer()) > old_token);
+    assert!(client.token() > old_token);
     runbook.follow_all();
-    assert!(client.ask("unlock invoices").starts_with("ok "));
+    assert_eq!(client.finish(), Some(0));
 }

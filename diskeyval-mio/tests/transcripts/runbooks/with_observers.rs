@@ -1,12 +1,13 @@
 //! Incidents of eleven replicas, of which the last is an observer.
 
 use std::process::Command;
-use std::{env, fs, thread};
+use std::{env, fs};
 
 use rustix::process::Signal;
 use serde_json::Value;
 
 use super::{runbook, runbook_at};
+use crate::common::job::Job;
 use crate::common::redis::{ask, connect};
 use crate::common::replicas::{replica_of, scratch};
 use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
@@ -105,14 +106,13 @@ fn requests_are_slow() {
 #[test]
 fn a_holder_hangs() {
     let mut fleet = Fleet::start();
-    assert!(fleet.nodes[OBSERVER].ask("lock invoices 600").starts_with("ok "));
-    let data = fleet.dir.file("data-1");
-    let waiter = thread::spawn(move || run(&["ctl", "--data", &data, "lock", "invoices", "600"]));
+    let _holder = Job::at(&fleet.dir.file(&format!("data-{OBSERVER}")), "invoices").running();
+    let waiter = Job::at(&fleet.dir.file("data-1"), "invoices");
     until("the waiter has waited", || {
         fleet.nodes[0].json("locks")[0]["waiters"][0]["ageSeconds"].as_u64() >= Some(2)
     });
     runbook("A holder of a lock hangs", &fleet.dir).follow_all();
-    assert!(waiter.join().expect("no panic").status.success());
+    waiter.token();
     let logged = fleet.nodes[0].error_with("has taken the lock");
     assert!(logged.contains("ctl{by=\"process ") && logged.contains("on web-11"), "{logged}");
 

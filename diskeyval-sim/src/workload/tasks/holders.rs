@@ -1,7 +1,7 @@
 //! H1: no process holds a lock while another one is within a time that `remaining()` has promised.
 //!
-//! A promise ends early only if the holder drops the lock, ends its node or dies, or if a program changes the key of the lock. Nor does a
-//! shutdown end a plain lease whose `remaining()` the program has read.
+//! A promise ends early only if the holder drops the lock or dies, or if a program changes the key of the lock: not by a signal, nor by
+//! `end()`. Nor does a shutdown end a plain lease whose `remaining()` the program has read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +37,7 @@ impl Holders {
                 .find(|(number, left)| !left.is_zero() && !spared.contains(number))
         {
             let what =
-                format!("{place} ends a lease at a signal, although it was promised for {left:.1?} more");
+                format!("{place} ends a lease as it stops, although it was promised for {left:.1?} more");
             self.violation.get_or_insert(Violation::new("H1", what));
         }
         self.broken.extend(

@@ -121,8 +121,10 @@ impl Process {
     }
 
     fn start_ending(&mut self) {
-        if let Some(ending) = self.context.take_ending() {
-            self.is_ended_by_library = true;
+        // Every other program of the simulator calls `end()` beside its holders.
+        let calls_end = !self.executor.is_of_user && self.place.number() % 2 == 1;
+        if let Some((ending, is_asked)) = self.context.take_ending(calls_end) {
+            self.is_ended_by_library |= !is_asked;
             self.start(Task::new(Role::Library, ending));
         }
     }

@@ -26,6 +26,8 @@ struct Held {
     locks: BTreeMap<u64, Bytes>,
     /// The leases that only the program may end: those of locks, and those whose remaining time it has read.
     spared: BTreeSet<u64>,
+    /// The locks that this process holds for the commands of other processes.
+    of_commands: BTreeSet<u64>,
 }
 
 impl HeldLeases {
@@ -48,6 +50,11 @@ impl HeldLeases {
         }
     }
 
+    /// Notes that the work under a lock can outlive this process.
+    pub(super) fn lend(&self, number: u64) {
+        lock(&self.held).of_commands.insert(number);
+    }
+
     pub(super) fn contains(&self, number: u64) -> bool {
         let held = lock(&self.held);
         held.plain.contains(&number) || held.locks.contains_key(&number)
@@ -57,16 +64,24 @@ impl HeldLeases {
         let mut held = lock(&self.held);
         held.plain.remove(&number);
         held.locks.remove(&number);
+        held.of_commands.remove(&number);
         if held.spared.remove(&number) && held.spared.is_empty() && self.are_recalled() {
             drop(held);
             self.last_spared_released.notify(usize::MAX);
         }
     }
 
-    /// From now on all leases count as lost, and the program gets no new one.
-    pub(super) fn recall(&self) {
-        let _held = lock(&self.held);
+    /// Notes that the node has ended, so that nothing is left to release.
+    pub(super) fn clear(&self) {
+        lock(&self.held).spared.clear();
+        self.last_spared_released.notify(usize::MAX);
+    }
+
+    /// From now on all leases count as lost, and the program gets no new one. Returns those that are spared.
+    pub(super) fn recall(&self) -> Vec<u64> {
+        let held = lock(&self.held);
         self.are_recalled.store(true, Ordering::Relaxed);
+        held.spared.iter().copied().collect()
     }
 
     pub(crate) fn are_recalled(&self) -> bool {
@@ -76,6 +91,23 @@ impl HeldLeases {
     /// Returns the leases that a shutdown does not end.
     pub(crate) fn spared(&self) -> Vec<u64> {
         lock(&self.held).spared.iter().copied().collect()
+    }
+
+    /// Returns those of them under which only this process works.
+    pub(super) fn spared_within_process(&self) -> Vec<u64> {
+        let held = lock(&self.held);
+        held.spared.difference(&held.of_commands).copied().collect()
+    }
+
+    /// Returns the leases that a shutdown ends.
+    pub(super) fn unspared(&self) -> Vec<u64> {
+        let held = lock(&self.held);
+        held.plain.difference(&held.spared).copied().collect()
+    }
+
+    /// Returns `true` if the program has no lease that a shutdown would spare.
+    pub(super) fn are_released(&self) -> bool {
+        lock(&self.held).spared.is_empty()
     }
 
     /// Returns the locks, with their keys.
@@ -93,7 +125,7 @@ impl HeldLeases {
     /// Waits until the program has released all leases that were spared.
     pub(super) async fn wait_released(&self) {
         let released = self.last_spared_released.listen();
-        if !lock(&self.held).spared.is_empty() {
+        if !self.are_released() {
             released.await;
         }
     }

@@ -41,6 +41,11 @@ impl KeyWatch {
         self.end.get().is_some()
     }
 
+    /// Returns `true` if the key is known to have changed.
+    pub(super) fn is_changed(&self) -> bool {
+        matches!(self.end.get(), Some(Ok(())))
+    }
+
     /// Waits until the key has changed. Returns an error if the key cannot be watched any more.
     pub(super) async fn wait(&self) -> Result<(), Error> {
         loop {

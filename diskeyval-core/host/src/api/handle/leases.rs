@@ -41,14 +41,10 @@ impl Drop for Guard {
     fn drop(&mut self) {
         // Frees the event of the lease.
         self.handle.link.published.wake_lease(self.number);
-        let held = &self.handle.link.held_leases;
-        if is(Mutant::DroppedLockIsKept) && !held.contains(self.number) {
+        if is(Mutant::DroppedLockIsKept) && !self.handle.link.held_leases.contains(self.number) {
             return;
         }
-        // The answer is not needed: the engine repeats this until the lease has ended.
-        drop(self.handle.end_lease(self.number));
-        // A shutdown may stop the node as soon as this is done.
-        held.remove(self.number);
+        self.handle.link.release(self.number, self.handle.budget);
     }
 }
 
@@ -132,6 +128,12 @@ impl Lease {
         self.time_left().is_zero()
     }
 
+    /// Returns `true` if the lease has ended or its key is gone. A lease that is lost only by a shutdown still excludes others.
+    pub(crate) fn is_void(&self) -> bool {
+        self.key.as_ref().is_some_and(|key| key.watch.is_changed())
+            || self.guard.handle.link.published.read(|state| state.lease_left(self.guard.number)).is_zero()
+    }
+
     /// Waits until the lease is lost, for `span` at most. Returns whether it is.
     pub async fn wait_lost(&self, span: Duration) -> bool {
         let handle = &self.guard.handle;
@@ -160,7 +162,7 @@ impl Lease {
         let Some(QueueKey { key, revision, .. }) = &self.key else { return handle.end_lease(*number).await };
         // The watch may not have reported a deletion yet, and cannot tell one from the deletion by this call.
         let released = handle.ask(Request::Unlock(*number, key.clone(), *revision), answered!(LeaseEnded));
-        handle.link.held_leases.remove(*number);
+        handle.link.forget_lease(*number);
         released.await
     }
 
@@ -199,6 +201,11 @@ pub struct Lock {
 impl Lock {
     pub(super) fn new(lease: Lease, token: u64) -> Result<Lock, Error> {
         Ok(Lock { lease: lease.held()?, token })
+    }
+
+    /// Notes that another process works under this lock.
+    pub(crate) fn lend(&self) {
+        self.lease.guard.handle.link.held_leases.lend(self.lease.guard.number);
     }
 
     /// Returns the lease and the fencing token. The lock is held until the lease is dropped.

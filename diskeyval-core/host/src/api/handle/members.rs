@@ -95,6 +95,9 @@ impl Handle {
     /// Waits until everything is closed.
     pub async fn wait_end(&self) {
         self.link.published.wait(|state| state.end.as_ref().map(drop)).await;
+        if self.is_retired() {
+            self.within(super::releases::LIMIT, self.link.releases.answered()).await;
+        }
     }
 }
 

@@ -160,6 +160,7 @@ fn a_certain_mistake_is_refused_and_a_probable_one_gets_a_warning() {
         "delete --dry-run --prefix p",
         "\u{feff} delete --prefix --dry-run \"p\" \r",
     ] {
-        assert_eq!(Command::parse(line.as_bytes()), Command::parse(b"count p"), "{line}");
+        let dry_run = Command::DeletePrefix { prefix: "p".into(), saves_copy: true, is_dry_run: true };
+        assert_eq!(Command::parse(line.as_bytes()), Ok(Some(dry_run)), "{line}");
     }
 }

@@ -1,6 +1,6 @@
 //! Matches the answers of an engine with those who wait for them.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::mem;
 
 use diskeyval_proto::Ticket;
@@ -32,6 +32,12 @@ impl<R> Tickets<R> {
     /// Removes and returns the receiver of an answer.
     pub fn redeem(&mut self, ticket: Ticket) -> Option<R> {
         self.waiting.remove(&ticket.0)
+    }
+
+    /// Removes and returns some receivers, in the order of their tickets.
+    pub(super) fn extract_if(&mut self, is_wanted: impl Fn(&R) -> bool) -> impl Iterator<Item = R> {
+        let wanted: BTreeMap<u64, R> = self.waiting.extract_if(|_, who| is_wanted(who)).collect();
+        wanted.into_values()
     }
 
     /// Removes and returns all receivers, in no order.

@@ -2,8 +2,9 @@
 //!
 //! `diskeyval ctl` sends these commands with the word `attached` before them, which need the connection:
 //!
-//! - `attached lock K SECONDS` answers `ok TOKEN`. The caller holds the lock until its next line, which is answered as
-//!   `unlock`, or until it leaves. If the lock cannot be kept, a line says so in time.
+//! - `attached lock K SECONDS` answers `ok TOKEN`. The caller holds the lock until it sends `unlock`. If the lock cannot be kept, a line
+//!   says so in time. A [descriptor](JobDescriptor) comes with the answer. If the caller leaves without `unlock`, its command may still
+//!   run: the lock lasts until that descriptor is closed, and then for its time to live.
 //! - `attached timed lock K SECONDS` is the same for a caller that counts the time itself, and so notices a node that hangs. The
 //!   node sends no line unasked. It answers each line `remaining` with `ok MILLISECONDS`, for which the lock is held at least, or
 //!   with `ok` if it only knows that the lock is not ending.
@@ -17,11 +18,13 @@
 //!   the caller sends a backup in such chunks, the last of which is empty. The answer to `init FILE` follows.
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
-use std::time::Duration;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use diskeyval_proto::{Error, Refusal};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
+use super::job_descriptor::JobDescriptor;
 use super::{ControlStream, wait};
 use crate::command::line::Line;
 use crate::command::request::Request;
@@ -183,13 +186,14 @@ impl<'s> Caller<'s> {
         }
     }
 
-    /// Holds a lock until the caller releases it, or leaves.
+    /// Holds a lock until the caller releases it, or has left and the work can be taken for ended.
     fn hold(&mut self, name: &[u8], lock: Box<dyn Held>, is_timed: bool) -> io::Result<()> {
         let token = lock.token();
-        self.send_line(&format!("ok {token}"))?;
-        let line = if is_timed { self.report_remaining(&*lock)? } else { self.report_loss(name, &*lock)? };
-        if line == Line::End {
-            return Ok(());
+        let descriptor = JobDescriptor::send(self.stream, format!("ok {token}\n").as_bytes())?;
+        let line = if is_timed { self.report_remaining(&*lock) } else { self.report_loss(name, &*lock) };
+        if !matches!(line, Ok(Line::Whole(line)) if line == b"unlock") {
+            outlast_job(&*lock, &descriptor);
+            return Err(io::ErrorKind::ConnectionAborted.into());
         }
         match lock.unlock() {
             Ok(()) => self.send_line(&format!("ok {token}")),
@@ -206,10 +210,13 @@ impl<'s> Caller<'s> {
                 wait(&[self.stream], None);
             }
             match self.read_line()? {
-                Line::Whole(line) if line == b"remaining" => match lock.remaining() {
-                    Some(remaining) => self.send_line(&format!("ok {}", remaining.as_millis()))?,
-                    None => self.send_line(if lock.is_ending() { "ok 0" } else { "ok" })?,
-                },
+                Line::Whole(line) if line == b"remaining" => {
+                    // The caller may have sent `unlock`, and left without this answer.
+                    let _ = match lock.remaining() {
+                        Some(remaining) => self.send_line(&format!("ok {}", remaining.as_millis())),
+                        None => self.send_line(if lock.is_ending() { "ok 0" } else { "ok" }),
+                    };
+                }
                 line => return Ok(line),
             }
         }
@@ -260,6 +267,15 @@ impl<R: BufRead> Read for Chunks<'_, R> {
                 Ok(read)
             }
         }
+    }
+}
+
+/// Waits while processes of a command have its descriptor, and then for the time to live, since others may have closed it and work on.
+fn outlast_job(lock: &dyn Held, descriptor: &JobDescriptor) {
+    while !lock.is_void() && !descriptor.wait_closed(LOCK_POLL_INTERVAL) {}
+    let closed_at = Instant::now();
+    while !lock.is_void() && closed_at.elapsed() < COMMAND_LOCK_TTL {
+        thread::sleep(LOCK_POLL_INTERVAL);
     }
 }
 

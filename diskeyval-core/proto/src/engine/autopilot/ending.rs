@@ -34,14 +34,12 @@ fn has_ended(node: Facts<'_>, seat: &Seat) -> bool {
 }
 
 impl Autopilot {
-    /// Lets the locks that the program still holds outlast the stop that follows, unless no other process could take them.
+    /// Lets the locks that the program still holds outlast the stop that follows, and answers whether another process could take them.
     pub(in crate::engine) fn prepare_end(&mut self, node: &mut Parts<'_>, asker: Asker, locks: Vec<u64>) {
-        if self.is_alone(node.facts()) && node.transport.clients.is_empty() {
-            node.requests.answer(asker, Answer::LeasesSpared(false));
-            return;
-        }
+        let are_contested = !self.is_alone(node.facts()) || !node.transport.clients.is_empty();
         self.ending_since.get_or_insert(node.now);
-        node.requests.spare_leases(asker, locks);
+        node.requests.spare_leases(locks);
+        node.requests.answer(asker, Answer::LeasesSpared(are_contested));
     }
 
     /// Begins the handover of a serving node that leaves, or uses discovery. Returns `None` if the node can stop at once.

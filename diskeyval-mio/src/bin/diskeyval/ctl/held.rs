@@ -1,9 +1,10 @@
-//! A lock that the node holds while the connection exists. This process counts the time itself, since the node may hang.
+//! A lock that the node holds for this process. This process counts the time itself, since the node may hang.
 //!
 //! Each answer of the node counts from when its question was sent, so a late answer promises nothing that is no longer true.
 
 use std::io::{BufRead, Write};
 use std::mem;
+use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
@@ -12,6 +13,7 @@ use std::time::Duration;
 use diskeyval_core::Instant;
 use diskeyval_host::Clock;
 use diskeyval_host::command::{COMMAND_GRACE, lock_lost_reply};
+use rustix::io::{FdFlags, fcntl_dupfd_cloexec, fcntl_setfd};
 
 use super::Connection;
 use super::attached::IS_OLDER;
@@ -34,6 +36,9 @@ const SHORT_GRACE: Duration = Duration::from_secs(2);
 /// How often such a node has to show that it runs.
 const PROBE_EVERY: Duration = Duration::from_millis(250);
 
+/// POSIX lets scripts name the descriptors up to 9.
+const FIRST_UNNAMED_DESCRIPTOR: i32 = 10;
+
 impl Connection<'_> {
     /// Runs a command while the node holds a lock for it.
     pub(super) fn with_lock(mut self, job: &Job<'_>) -> Result<(), Failure> {
@@ -52,6 +57,8 @@ impl Connection<'_> {
             Some(Ok(token)) => {
                 let signs_of_life = is_untimed.then(|| probe(self.socket.clone())).transpose()?;
                 self.answers.get_mut().leave_timeouts_to_caller();
+                // This process keeps a copy until the command has ended. A node of 0.1.7 sends none.
+                let _inherited = self.answers.get_mut().descriptor.take().map(out_of_the_way);
                 let lock = OfNode {
                     node: self,
                     lock_lost_reply: lock_lost_reply(&job.name),
@@ -175,6 +182,17 @@ impl Tenure for OfNode<'_> {
             Received::End => false,
         }
     }
+
+    fn give_up(mut self: Box<Self>) {
+        self.send(b"unlock\n");
+    }
+}
+
+/// Moves a descriptor above those that shell scripts redirect, and lets child processes inherit it.
+fn out_of_the_way(descriptor: OwnedFd) -> OwnedFd {
+    let moved = fcntl_dupfd_cloexec(&descriptor, FIRST_UNNAMED_DESCRIPTOR).ok();
+    // The descriptor as it was received is inherited, too.
+    moved.filter(|moved| fcntl_setfd(moved, FdFlags::empty()).is_ok()).unwrap_or(descriptor)
 }
 
 /// Returns the validity of a lock that was not ending at this time.

@@ -45,17 +45,46 @@ pub(super) struct Answers {
     pub(super) expected_silence: Duration,
     /// `None` if the caller sets the timeouts of the stream.
     patience: Option<Duration>,
+    /// What the node has sent with a lock, for the command to inherit.
+    #[cfg(unix)]
+    pub(super) descriptor: Option<std::os::fd::OwnedFd>,
 }
 
 impl Answers {
     pub(super) fn new(stream: ControlStream, socket: PathBuf, patience: Duration) -> Answers {
-        Answers { stream, socket, expected_silence: Duration::ZERO, patience: Some(patience) }
+        Answers {
+            stream,
+            socket,
+            expected_silence: Duration::ZERO,
+            patience: Some(patience),
+            #[cfg(unix)]
+            descriptor: None,
+        }
     }
 
     /// From now on, reads are those of the stream.
     #[cfg(unix)]
     pub(super) fn leave_timeouts_to_caller(&mut self) {
         self.patience = None;
+    }
+
+    #[cfg(unix)]
+    fn receive(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, recvmsg};
+
+        let mut space = [std::mem::MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+        let mut ancillary = RecvAncillaryBuffer::new(&mut space);
+        let received =
+            recvmsg(&self.stream, &mut [io::IoSliceMut::new(into)], &mut ancillary, RecvFlags::empty())?;
+        if let Some(RecvAncillaryMessage::ScmRights(mut descriptors)) = ancillary.drain().next() {
+            self.descriptor = descriptors.next();
+        }
+        Ok(received.bytes)
+    }
+
+    #[cfg(not(unix))]
+    fn receive(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        self.stream.read(into)
     }
 }
 
@@ -68,7 +97,7 @@ impl Read for Answers {
             let _ = self
                 .stream
                 .set_read_timeout(Some(patience / STEPS + std::mem::take(&mut self.expected_silence)));
-            match self.stream.read(into) {
+            match self.receive(into) {
                 Err(error) if is_timeout(&error) => silent += 1,
                 read => return read,
             }

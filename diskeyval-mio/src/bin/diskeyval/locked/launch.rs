@@ -77,7 +77,7 @@ pub(crate) fn launch_if_asked() -> Result<(), Failure> {
 }
 
 fn wait_for_parent(parent: &OsString) -> io::Result<()> {
-    // SIGKILL cannot be passed on, and releases the lock.
+    // SIGKILL cannot be passed on, and nobody would be left to end the command when its lock is lost.
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
     if *parent != *Pid::as_raw(getppid()).to_string() {

@@ -5,9 +5,15 @@
 //! and from the calling script. So its processes are found by their parents, in `/proc`. Without that, only its own one is known.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::{fs, mem};
 
+use rustix::io::Errno;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, getpid, getppid, kill_process, waitid};
+
+use crate::log;
+
+/// The signals that ask a command to end.
+pub(super) const ENDING: [Signal; 4] = [Signal::HUP, Signal::INT, Signal::QUIT, Signal::TERM];
 
 /// How often to look for processes that were started while a signal was sent.
 const ROUNDS: usize = 8;
@@ -75,6 +81,8 @@ pub(super) struct Descendants {
     /// The sessions that `su` or `runuser` has started for the command. They are remembered, because a signal ends that program
     /// first, and its orphans then look like daemons.
     switched_sessions: BTreeSet<i32>,
+    /// The user knows that a process cannot be signalled.
+    has_warned: bool,
 }
 
 impl Descendants {
@@ -86,7 +94,7 @@ impl Descendants {
         let any = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
         let children = waitid(WaitId::All, any).ok().and_then(|_| by_parent().remove(&own_id()));
         let inherited = children.into_iter().flatten().map(|child| child.id).collect();
-        Descendants { inherited, switched_sessions: BTreeSet::new() }
+        Descendants { inherited, switched_sessions: BTreeSet::new(), has_warned: false }
     }
 
     /// Returns the running processes of a command, each after its parent.
@@ -141,7 +149,7 @@ impl Descendants {
                 }
                 seen.insert(process.id, Process { caught, ..process });
                 if is_wanted(&process) && !is_of_handler {
-                    send(Pid::from_raw(process.id), signal);
+                    self.send(Pid::from_raw(process.id), signal);
                     has_sent = true;
                 }
             }
@@ -150,13 +158,20 @@ impl Descendants {
             }
         }
         // It was not found in `/proc`.
-        send(running, signal);
+        self.send(running, signal);
     }
-}
 
-fn send(process: Option<Pid>, signal: Signal) {
-    // The process may have ended just now.
-    let _ = process.map(|process| kill_process(process, signal));
+    fn send(&mut self, process: Option<Pid>, signal: Signal) {
+        let Some(process) = process else { return };
+        // Otherwise the process has ended just now.
+        let is_forbidden = kill_process(process, signal) == Err(Errno::PERM);
+        if is_forbidden && ENDING.contains(&signal) && !mem::replace(&mut self.has_warned, true) {
+            log::warning(&format!(
+                "this user is not permitted to signal the process {} of the command, so it may run on",
+                process.as_raw_nonzero()
+            ));
+        }
+    }
 }
 
 /// Returns `true` if this process is known to have been started with SIGPIPE ignored. A Rust program has lost that disposition

@@ -8,31 +8,34 @@ use diskeyval_host::Clock;
 use diskeyval_host::command::COMMAND_GRACE;
 use nix::sys::signal::SigSet;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::io::Errno;
 use rustix::process::{
-    Pid, Signal, WaitOptions, WaitStatus, getpgid, getpgrp, getpid, getsid, kill_process, wait,
+    Pid, Signal, WaitOptions, WaitStatus, getpgid, getpgrp, getpid, getsid, kill_process, test_kill_process,
+    wait,
 };
 use signal_hook::iterator::backend::SignalDelivery;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 
 use super::Tenure;
 use super::launch::Launcher;
-use super::processes::Descendants;
+use super::processes::{Descendants, ENDING};
 
 /// How often to look whether the lock can be kept.
 const LOOK: Timespec = Timespec { tv_sec: 0, tv_nsec: 100_000_000 };
-
-/// The signals that ask a command to end.
-const ENDING: [Signal; 4] = [Signal::HUP, Signal::INT, Signal::QUIT, Signal::TERM];
 
 /// The other signals that this process handles.
 const OTHERS: [Signal; 7] =
     [Signal::USR1, Signal::USR2, Signal::ALARM, Signal::WINCH, Signal::TSTP, Signal::CONT, Signal::CHILD];
 
 /// How a command has ended.
-pub(super) struct Ended {
-    pub(super) status: WaitStatus,
+pub(super) enum Ended {
+    WithLock(WaitStatus),
     /// The lock could not be kept for as long as the command ran.
-    pub(super) was_lost: bool,
+    WithoutLock,
+    /// The lock is lost, and only processes are left that this one may not signal, for example `process`.
+    Not {
+        process: i32,
+    },
 }
 
 /// A running command.
@@ -93,7 +96,10 @@ impl Supervisor {
             if let Some(status) = self.status
                 && !self.has_work_left()
             {
-                return Ended { status, was_lost: self.is_lost };
+                return if self.is_lost { Ended::WithoutLock } else { Ended::WithLock(status) };
+            }
+            if let Some(process) = self.unstoppable() {
+                return Ended::Not { process };
             }
             self.follow_stop();
             // A signal interrupts this.
@@ -177,6 +183,18 @@ impl Supervisor {
         if self.kill_at <= self.clock.now() {
             self.signal(Signal::KILL);
         }
+    }
+
+    /// Returns a process that has outlived the lock, once SIGKILL has ended all that it can.
+    fn unstoppable(&mut self) -> Option<i32> {
+        if !self.is_lost || self.clock.now() < self.kill_at {
+            return None;
+        }
+        let found =
+            self.descendants.of(self.command).into_iter().filter_map(|process| Pid::from_raw(process.id));
+        let left: Vec<Pid> = found.chain(self.running()).collect();
+        let is_forbidden = |process: &Pid| test_kill_process(*process) == Err(Errno::PERM);
+        left.first().filter(|_| left.iter().all(is_forbidden)).map(|process| process.as_raw_nonzero().get())
     }
 
     fn has_work_left(&mut self) -> bool {
