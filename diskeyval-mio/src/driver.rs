@@ -9,9 +9,11 @@ use std::os::fd::RawFd;
 use std::sync::Arc;
 use std::time::Duration;
 
+use diskeyval_core::Fault;
 use diskeyval_core::host::adapter::Driver;
 use diskeyval_core::host::{Link, StopReason};
 use diskeyval_host::adapter::hooks::abandon;
+use diskeyval_host::log_guarded;
 use mio::Waker;
 use tracing::error;
 
@@ -62,8 +64,9 @@ impl Driving {
     /// Waits until there is something to do, at most for `span`, and does it. Returns why the node has ended, once it has.
     pub(crate) fn step(&mut self, span: Option<Duration>) -> Option<StopReason> {
         if let Err(error) = self.net.wait(span) {
-            error!(%error, "the operating system no longer reports socket events: the node stops");
-            return Some(StopReason::Crashed);
+            let why = "the operating system no longer reports socket events";
+            log_guarded(|| error!(%error, "{why}: the node stops"));
+            return Some(StopReason::Halted(Fault::Crashed { why: format!("{why}: {error}") }));
         }
         // The caller has work first, and the engine has none.
         #[cfg(target_os = "linux")]

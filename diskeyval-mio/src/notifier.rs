@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use diskeyval_core::Event;
-use diskeyval_host::{Backlog, Notice, Subscription, fit_backlog, panic_message};
+use diskeyval_host::{Backlog, ForkGuard, Notice, Subscription, fit_backlog, log_guarded, panic_message};
 use tracing::error;
 
 use crate::sync::{
@@ -31,6 +31,7 @@ pub(crate) struct Hub {
     queue: Mutex<Queue>,
     arrived: Condvar,
     functions: Mutex<Vec<Arc<Function>>>,
+    process: ForkGuard,
 }
 
 #[derive(Default)]
@@ -83,6 +84,11 @@ impl Hub {
     pub(crate) fn new(limits: &crate::Limits) -> Hub {
         let queue = Queue { notices: fit_backlog(Backlog::default(), limits), ..Queue::default() };
         Hub { limits: limits.clone(), queue: Mutex::new(queue), ..Hub::default() }
+    }
+
+    /// Returns `true` in a forked child, which lacks the thread.
+    pub(crate) fn is_forked(&self) -> bool {
+        self.process.has_forked()
     }
 
     /// Calls `call` for everything that happens from now on, and keeps its subscription for as long.
@@ -244,18 +250,22 @@ impl Hub {
         if let Err(panic) = catch_unwind(AssertUnwindSafe(|| call(notice))) {
             drop(call);
             self.remove_function(function.id);
-            error!(
-                subscription = function.id.0,
-                what = panic_message(&*panic),
-                "a subscribed function has panicked, and its subscription has ended"
-            );
+            log_guarded(|| {
+                error!(
+                    subscription = function.id.0,
+                    what = panic_message(&*panic),
+                    "a subscribed function has panicked, and its subscription has ended"
+                )
+            });
         }
     }
 }
 
 /// Logs the panic of a callback for an answer.
 pub(crate) fn log_panic(panic: &(dyn Any + Send)) {
-    error!(what = panic_message(panic), "the function that was to take an answer has panicked");
+    log_guarded(|| {
+        error!(what = panic_message(panic), "the function that was to take an answer has panicked")
+    });
 }
 
 /// Drops a reference to a function. It is the last one after an `off` during a call, and what the function owns may
@@ -263,11 +273,13 @@ pub(crate) fn log_panic(panic: &(dyn Any + Send)) {
 fn drop_function(function: Arc<Function>) {
     let id = function.id;
     if let Err(panic) = catch_unwind(AssertUnwindSafe(|| drop(function))) {
-        error!(
-            subscription = id.0,
-            what = panic_message(&*panic),
-            "what a subscribed function held has panicked at its end"
-        );
+        log_guarded(|| {
+            error!(
+                subscription = id.0,
+                what = panic_message(&*panic),
+                "what a subscribed function held has panicked at its end"
+            )
+        });
     }
 }
 

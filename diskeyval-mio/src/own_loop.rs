@@ -41,7 +41,7 @@ use crate::threads::run_node;
 /// ```
 ///
 /// **The node makes no progress between two turns**, so the thread of the loop must not call blocking methods of the
-/// node: they would never return. There, send requests with [`submit`](crate::Node::submit), and get the answers with
+/// node: they would end as [`Refusal::Blocked`](crate::Refusal::Blocked), or never. There, send requests with [`submit`](crate::Node::submit), and get the answers with
 /// [`Pending::try_take`](crate::Pending::try_take) or [`Pending::on_complete`](crate::Pending::on_complete). Stop the
 /// node with [`stop`](crate::Node::stop). If the loop is busy for an election timeout, the node loses leadership.
 ///

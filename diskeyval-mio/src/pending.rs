@@ -101,7 +101,7 @@ impl<T> Pending<T> {
             Poll::Ready(answer) => {
                 *state = Some((Answer::Taken(answer), f));
                 drop(state);
-                call.hub.run(call.clone());
+                if call.hub.is_forked() { call.run() } else { call.hub.run(call.clone()) }
             }
         }
     }

@@ -14,6 +14,7 @@ use diskeyval_core::host::adapter::{Started, start_client};
 use diskeyval_core::host::{Blocking, Directory, DiskBackend, Files, StartError, bind};
 use diskeyval_core::{ClientConfig, Config, Limits};
 use diskeyval_host::adapter::hooks::{assemble, deliver_through, serve_ports};
+use diskeyval_host::log_guarded;
 use tracing::error;
 
 use crate::driver::{Driving, Shared};
@@ -95,7 +96,7 @@ fn wake(net: &Net) -> impl Fn() + Send + Sync + use<> {
     move || {
         if let Err(error) = waker.wake() {
             // The driver finds its work in its next turn.
-            error!(%error, "the driver could not be woken");
+            log_guarded(|| error!(%error, "the driver could not be woken"));
         }
     }
 }

@@ -93,6 +93,7 @@ pub mod kind {
 ///   way while frequent requests come one at a time. `dkv-<id>-redis-files` watches the files of the port.
 /// - `dkv-<id>-certs` runs for each check of the certificate files (`tls_files`), and `dkv-<id>-dns` resolves names.
 /// - `dkv-<id>-stop` waits for the program to drop its locks, if it holds any when the node is asked to stop.
+/// - `dkv-watchdog`, one for the whole process, ends the calls of a node whose thread is [blocked](crate::Refusal::Blocked).
 pub type Node = Store<kind::Node>;
 
 /// A program that uses a cluster without being a member. Its methods do what those of a [`Node`] do.
@@ -175,16 +176,16 @@ impl<K> Store<K> {
     /// not respond, it blocks for 5 s more, and the directory stays locked until the disk responds. You can call it
     /// more than once, from several threads, and in a callback. A node of [`with_driver`](Node::with_driver) stops only
     /// while its loop takes turns, so do not call this on the thread of the loop.
+    ///
+    /// If the thread of the node is [blocked](crate::Refusal::Blocked), this gives up after about 8 s. The node then stops once it runs again.
     #[doc(alias = "shutdown")]
     #[doc(alias = "close")]
     pub fn end(&self) {
         self.stop();
-        wait(self.handle.wait_end());
-        if self.handle.is_retired() {
+        if !wait(self.handle.wait_end_unless_blocked()) || self.handle.is_retired() {
             return;
         }
-        let threads = std::mem::take(&mut *lock(&self.inner.threads));
-        for thread in threads {
+        for thread in self.inner.take_threads() {
             // A callback may end the node: its thread must not wait for itself.
             if thread.thread().id() != thread::current().id() {
                 // The threads catch their own panics.
@@ -271,8 +272,20 @@ impl<K> Store<K> {
     // ---- The end ----------------------------------------------------------------------------------
 }
 
+impl Inner {
+    /// Takes the threads of the node. A forked child has none, and must neither join nor detach those of its parent.
+    fn take_threads(&self) -> Vec<JoinHandle<()>> {
+        let mut threads = std::mem::take(&mut *lock(&self.threads));
+        if self.shared.hub.is_forked() {
+            threads.drain(..).for_each(std::mem::forget);
+        }
+        threads
+    }
+}
+
 impl Drop for Inner {
     fn drop(&mut self) {
+        drop(self.take_threads());
         // The threads run until the node has stopped; nobody waits for them.
         Handle::new(self.shared.link.clone(), Duration::ZERO).abandon();
     }

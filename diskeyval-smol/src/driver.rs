@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use diskeyval_core::Fault;
 use diskeyval_core::host::{Link, StopReason, adapter, within};
 use futures_lite::FutureExt;
 use futures_lite::future::{poll_once, yield_now};
@@ -69,7 +70,9 @@ impl Shared {
     /// Waits until the node has ended. If its driver was dropped, a disk operation under way is finished first.
     pub(crate) async fn ended(&self) {
         let end = self.link.published.wait(|news| news.end.clone()).await;
-        if let (StopReason::Crashed, Some(directory)) = (end, &self.directory) {
+        if let (StopReason::Crashed | StopReason::Halted(Fault::Crashed { .. }), Some(directory)) =
+            (end, &self.directory)
+        {
             within(&Timers, LAST_OPERATION, directory.recv()).await;
         }
     }

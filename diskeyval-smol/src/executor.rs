@@ -4,11 +4,12 @@
 //! such a thread, that of smol's reactor wakes up to eleven times after each event. So this thread waits in that way only under load.
 
 use std::future::{pending, poll_fn};
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 use std::task::Poll;
 use std::time::{Duration, Instant};
-use std::{env, thread};
+use std::{env, io, thread};
 
+use diskeyval_host::{ForkGuard, StartError};
 use smol::Executor;
 
 use crate::driver::Driver;
@@ -18,6 +19,32 @@ const BUSY: u32 = 64;
 const WINDOW: Duration = Duration::from_millis(100);
 
 static EXECUTOR: Executor<'static> = Executor::new();
+
+/// The process that has started the first node or client.
+static FIRST: OnceLock<ForkGuard> = OnceLock::new();
+
+/// Returns `true` in a forked child of a process that has used this adapter. It lacks the threads of smol, which cannot be started
+/// again, and shares the reactor's descriptors with its parent.
+pub(crate) fn is_forked() -> bool {
+    FIRST.get_or_init(ForkGuard::default).has_forked()
+}
+
+/// Checks that this process can run a node or client.
+pub(crate) fn check_process() -> Result<(), StartError> {
+    let why = "this process was forked after its parent had used diskeyval-smol, whose threads it lacks: fork before the first \
+               start, or use diskeyval-mio";
+    if is_forked() { Err(StartError::io("drive the node", io::Error::other(why))) } else { Ok(()) }
+}
+
+/// Completes at a time, without the reactor. If the process can start no thread, it completes at once.
+pub(crate) async fn sleep_in_child(until: Instant) {
+    let (sleeping, awake) = smol::channel::bounded::<()>(1);
+    _ = thread::Builder::new().spawn(move || {
+        thread::sleep(until.saturating_duration_since(Instant::now()));
+        drop(sleeping);
+    });
+    _ = awake.recv().await;
+}
 
 /// Runs a driver to its end. With `SMOL_THREADS`, the program has chosen smol's global executor.
 pub(crate) fn spawn(driver: Driver) {

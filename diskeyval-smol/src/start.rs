@@ -16,6 +16,7 @@ use smol::channel::{Receiver, Sender, bounded};
 use smol::unblock;
 
 use crate::driver::{Driver, Parts, Shared};
+use crate::executor::check_process;
 use crate::net::Net;
 use crate::store::{Client, Inner, Node, Store};
 use crate::timer::{DriverTimer, Timers};
@@ -36,7 +37,7 @@ impl Node {
     ///
     /// # Errors
     /// The configuration is invalid, the address or the directory cannot be used, or the executor of smol has no thread
-    /// (`SMOL_THREADS=0`).
+    /// (`SMOL_THREADS=0`), or this process was forked after a start in its parent.
     ///
     /// # Cancellation
     /// Dropping the future cancels the start, and the node stops.
@@ -61,6 +62,7 @@ async fn start_with<P: DiskBackend>(
     mut config: Config,
     on: impl FnOnce(Directory) -> P + Send + 'static,
 ) -> Result<(Node, Driver), StartError> {
+    check_process()?;
     #[cfg(windows)]
     let listener = match listener {
         None => Some(bind_when_free(&config).await?),
@@ -82,6 +84,7 @@ async fn start_with<P: DiskBackend>(
 
 /// Creates a client and its driver.
 pub(crate) async fn connect(config: ClientConfig) -> Result<(Client, Driver), StartError> {
+    check_process()?;
     let waker = Arc::new(DriverWaker::default());
     let wake = wake(&waker);
     with_sockets(unblock(move || start_client(&config, Timers, wake)).await?, None, waker, None)

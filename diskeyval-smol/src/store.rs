@@ -169,15 +169,21 @@ impl<K> Store<K> {
     /// directory stays locked until the disk responds. You can call it more than once, from several tasks. A node of
     /// [`with_driver`](Node::with_driver) stops only while its [`Driver`] is polled, or when that is dropped.
     ///
+    /// If the thread of the node is [blocked](crate::Refusal::Blocked), this gives up after about 8 s. The node then stops once it runs again.
+    ///
     /// # Cancellation
     /// The node stops once the future was polled, even if the future is dropped.
     #[doc(alias = "shutdown")]
     #[doc(alias = "close")]
     pub async fn end(&self) {
         self.stop();
-        self.handle.wait_end().await;
+        if !self.inner.is_own {
+            self.handle.wait_end().await;
+        } else if !self.handle.wait_end_unless_blocked().await {
+            return;
+        }
         self.inner.shared.ended().await;
-        if !self.handle.is_client() && self.inner.is_own {
+        if !self.handle.is_client() && self.inner.is_own && !self.handle.is_forked() {
             let inner = self.inner.clone();
             undertake(move || inner.ports.close()).await;
         }

@@ -19,6 +19,9 @@ impl Runtime for Timers {
 }
 
 fn sleep_until(at: Instant) -> Sleep {
+    if crate::executor::is_forked() {
+        return Box::pin(crate::executor::sleep_in_child(at));
+    }
     #[cfg(target_os = "linux")]
     if let Some(timer) = timerfd::Timer::at(at) {
         return Box::pin(timer);

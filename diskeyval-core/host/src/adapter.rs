@@ -69,6 +69,6 @@ pub fn start_client(
     let link = Arc::new(Link::new(NodeInfo::client(name.clone()), &limits, Some(renewal), runtime, wake));
     let connections =
         Connections::new(name, true, policy, CLIENT_HANDSHAKE_TIMEOUT, &limits, link.inbox.waker());
-    let driver = Driver::new(link.clone(), turns, connections, None);
+    let driver = Driver::new(link.clone(), turns, connections, None)?;
     Ok(Started { handle: Handle::new(link, config.timeout), driver, ports: Ports::default() })
 }

@@ -150,8 +150,8 @@ impl Troubles {
 macro_rules! log_trouble {
     ($others:expr, [$($fields:tt)*], $($message:tt)*) => {
         match $others {
-            Some(others) => tracing::warn!(target: crate::log::INBOUND, $($fields)*, others, $($message)*),
-            None => tracing::debug!(target: crate::log::INBOUND, $($fields)*, $($message)*),
+            Some(others) => crate::log::warn!(target: crate::log::INBOUND, $($fields)*, others, $($message)*),
+            None => crate::log::debug!(target: crate::log::INBOUND, $($fields)*, $($message)*),
         }
     };
 }

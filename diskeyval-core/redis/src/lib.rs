@@ -12,6 +12,7 @@ pub mod copied;
 mod ids;
 #[cfg(any(test, feature = "inspect"))]
 mod local;
+mod log;
 mod protocol;
 mod server;
 #[cfg(test)]
@@ -25,9 +26,6 @@ pub use ids::{ClientId, RequestId};
 pub use local::LocalRedis;
 pub use server::{Answer, Ask, Endpoints, Job, JobResult, Server};
 pub use users::Users;
-
-/// The target of all log events. Programs filter by this path, which the server has in `diskeyval-core`.
-const LOG: &str = "diskeyval_core::host::redis";
 
 /// The version of Redis whose commands and errors these are.
 const REDIS_VERSION: &str = "7.0.15";

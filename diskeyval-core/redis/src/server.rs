@@ -40,6 +40,7 @@ use diskeyval_proto::{Batch, BatchResult, Error, Instant, NodeId, Read, View};
 use hashbrown::HashMap;
 
 use crate::commands::{Flush, Settings, Shared};
+use crate::log::log;
 use crate::protocol::Reply;
 use crate::users::Users;
 use crate::{ClientId, RequestId};
@@ -376,7 +377,7 @@ impl Server {
                 members.into_iter().for_each(|members| self.sentinel.compare(members))
             }
             (in_flight, answer) => {
-                tracing::error!(target: crate::LOG, ?in_flight, ?answer, "an answer does not fit its request");
+                log!(error, ?in_flight, ?answer, "an answer does not fit its request");
             }
         }
     }
@@ -429,8 +430,9 @@ impl Server {
         let Some(connection) = self.connections.get(&id) else { return };
         let (waiting, unread, address) =
             (connection.parser.len(), connection.unread.len(), &connection.session.endpoints.client);
-        tracing::warn!(
-            target: crate::LOG, "the Redis client at {address} is disconnected: it {why} ({waiting} bytes of requests wait, and {unread} of answers)"
+        log!(
+            warn,
+            "the Redis client at {address} is disconnected: it {why} ({waiting} bytes of requests wait, and {unread} of answers)"
         );
         self.abort(id);
     }

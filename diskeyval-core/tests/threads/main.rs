@@ -41,7 +41,24 @@ mod host {
     pub(crate) mod local_reads;
 }
 
-/// The inbox names these two modules of the host.
+/// The inbox names these three modules of the host.
+mod fork {
+    use crate::sync::{Mutex, MutexGuard, lock};
+
+    /// No scenario forks.
+    pub(crate) struct PerProcess<T>(Mutex<T>);
+
+    impl<T> PerProcess<T> {
+        pub(crate) fn new(own: T, _in_child: T) -> PerProcess<T> {
+            PerProcess(Mutex::new(own))
+        }
+
+        pub(crate) fn lock(&self) -> MutexGuard<'_, T> {
+            lock(&self.0)
+        }
+    }
+}
+
 mod troubles {
     #[derive(Default)]
     pub(crate) struct Troubles;

@@ -34,6 +34,8 @@ const ABSENT: &[Absent] = &[
         but: &[
             "diskeyval-core/proto/src/types/config/paths.rs",
             "diskeyval-core/proto/src/types/config/options/variables.rs",
+            // It catches the panics of a subscriber.
+            "diskeyval-core/redis/src/log.rs",
         ],
         words: &["extern crate std"],
         why: "without std, the compiler keeps sockets, files, threads and clocks out",
@@ -143,6 +145,12 @@ const ABSENT: &[Absent] = &[
         but: &[],
         words: &["std::sync", "std::thread", "std::time::Instant", "std::time::{"],
         why: "the test `threads` schedules only what comes from `crate::sync`",
+    },
+    Absent {
+        within: &[HOST, REDIS],
+        but: &["diskeyval-core/host/src/log.rs", "diskeyval-core/redis/src/log.rs"],
+        words: &["use tracing", "tracing::debug!", "tracing::info!", "tracing::warn!", "tracing::error!"],
+        why: "the macros of `log.rs` survive a subscriber that panics",
     },
     Absent {
         within: &["diskeyval-smol/src/"],

@@ -22,6 +22,7 @@ use diskeyval_core::ConnId;
 use diskeyval_core::host::adapter::{Io, Report};
 use diskeyval_core::tls::{self, Policy};
 use diskeyval_host::BuildIdHasher;
+use diskeyval_host::log_guarded;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Poll, Token, Waker};
 use rustls::{ClientConfig, ClientConnection, Connection, ServerConnection};
@@ -281,7 +282,7 @@ impl Io for Net {
                 self.begin(conn, stream, session, Stage::Accepted);
             }
             Err(error) => {
-                tracing::warn!(%error, "a connection was dropped: it cannot be watched");
+                log_guarded(|| tracing::warn!(%error, "a connection was dropped: it cannot be watched"));
                 self.fail(conn, error);
             }
         }

@@ -210,7 +210,8 @@ impl<K> Store<K> {
 /// returns the lock that makes it the leader, until that is lost or dropped. It ends when the node has stopped.
 ///
 /// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It returns other errors, and
-/// [`Refusal::OutOfMemory`](crate::Refusal::OutOfMemory) if even the reserve for locks stays full.
+/// [`Refusal::OutOfMemory`](crate::Refusal::OutOfMemory) if even the reserve for locks stays full. If the node has halted, it returns
+/// [`Refusal::Halted`](crate::Refusal::Halted) once, and then ends.
 #[derive(Debug)]
 #[must_use = "a process is only elected while it is asked for"]
 pub struct Campaign {

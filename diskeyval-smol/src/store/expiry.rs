@@ -256,7 +256,8 @@ impl Campaign {
     /// the node has stopped.
     ///
     /// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It returns other errors, and
-    /// [`Refusal::OutOfMemory`](crate::Refusal::OutOfMemory) if even the reserve for locks stays full.
+    /// [`Refusal::OutOfMemory`](crate::Refusal::OutOfMemory) if even the reserve for locks stays full. If the node has halted, it returns
+    /// [`Refusal::Halted`](crate::Refusal::Halted) once, and then ends.
     ///
     /// # Cancellation
     /// Dropping the future keeps the place in the queue, so this can be a branch of `select!` in a loop. Dropping the campaign gives

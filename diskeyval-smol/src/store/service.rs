@@ -23,7 +23,8 @@ impl<K> Store<K> {
     /// ```
     ///
     /// # Errors
-    /// A refusal that does not pass by itself, such as a key that is too long. Outages are waited out.
+    /// A refusal that does not pass by itself, such as a key that is too long, or [`Refusal::Halted`](crate::Refusal::Halted) if
+    /// the node has halted. Outages are waited out.
     ///
     /// # Cancellation
     /// Dropping the future deletes the key.
@@ -40,7 +41,7 @@ impl<K> Store<K> {
     /// Waits until this node or client has ended, and does not end it. A service should exit then, so that its platform restarts it.
     ///
     /// # Errors
-    /// The node has halted by itself, for example after an error of its disk.
+    /// The node has halted by itself, for example after an error of its disk or a panic.
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.

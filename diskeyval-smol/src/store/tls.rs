@@ -1,6 +1,7 @@
 //! Renewal of certificates while the node runs.
 
 use diskeyval_core::Tls;
+use diskeyval_core::{Error, Fault, Refusal};
 use diskeyval_host::{Handle, Pending, RenewalError};
 
 use super::Store;
@@ -49,6 +50,9 @@ impl<K> Store<K> {
         &self,
         renew: impl FnOnce(&Handle) -> Result<Option<Pending<()>>, RenewalError> + Send + 'static,
     ) -> Result<(), RenewalError> {
+        if self.handle.is_forked() {
+            return Err(Error::from(Refusal::Halted(Fault::Forked)).into());
+        }
         let handle = self.handle.clone();
         // This may read files, and wait for another thread that does.
         match undertake(move || renew(&handle)).await? {

@@ -9,18 +9,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
-    Address, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Event, Input, Instant,
-    Metrics, NodeId, OpId,
+    Address, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Event, Fault, Input,
+    Instant, Metrics, NodeId, OpId,
 };
-use tracing::{debug, error, warn};
 
-use crate::api::handle::{Link, Promise, note_driver_thread};
+use crate::api::handle::{Link, Promise, Watchdog, note_driver_thread};
 use crate::disk::thread::DiskThread;
 use crate::disk::worker::panic_message;
 use crate::driver::inbox::Inbox;
 use crate::driver::node_state::{NodeState, StopReason};
 use crate::driver::turns::{Adapter, Answered, Turns};
-use crate::log;
+use crate::error::StartError;
+use crate::log::{self, debug, error, warn};
 use crate::net::connections::Connections;
 use crate::net::io::Io;
 use crate::net::loopback::Loopback;
@@ -49,6 +49,7 @@ pub struct Driver {
     file_check: Option<FileCheck>,
     /// Why the engine takes no more turns.
     end: Option<StopReason>,
+    _watchdog: Arc<Watchdog>,
     /// This field is dropped last.
     ending: Ending,
 }
@@ -63,7 +64,8 @@ struct FileCheck {
 /// Publishes the end when it is dropped, even by a panic, so that no caller waits for ever.
 struct Ending {
     link: Arc<Link>,
-    reason: StopReason,
+    /// `None` until the driver has finished.
+    reason: Option<StopReason>,
 }
 
 impl Driver {
@@ -72,9 +74,10 @@ impl Driver {
         turns: Turns<Promise>,
         connections: Connections,
         disk: Option<DiskThread>,
-    ) -> Driver {
+    ) -> Result<Driver, StartError> {
         let now = turns.clock().now();
-        Driver {
+        Ok(Driver {
+            _watchdog: Watchdog::watch(&link).map_err(|source| StartError::io("start a thread", source))?,
             turns,
             connections,
             disk,
@@ -85,8 +88,8 @@ impl Driver {
                 thread: None,
             }),
             end: None,
-            ending: Ending { link, reason: StopReason::Crashed },
-        }
+            ending: Ending { link, reason: None },
+        })
     }
 
     /// Returns how long the adapter may wait. Call this before each wait: only afterwards does a request call `wake`.
@@ -103,7 +106,7 @@ impl Driver {
     }
 
     /// Handles what has arrived, without blocking. Returns why the node has ended, once it has and all its connections are closed.
-    /// A panic ends the node, and does not reach the caller.
+    /// A panic halts the node with [`Fault::Crashed`], and does not reach the caller.
     pub fn turn(&mut self, io: &mut dyn Io) -> Option<StopReason> {
         note_driver_thread();
         match catch_unwind(AssertUnwindSafe(|| self.step(io))) {
@@ -112,10 +115,13 @@ impl Driver {
             Err(panic) => {
                 let (node, what) = (&self.ending.link.about.id, panic_message(&*panic));
                 error!(target: log::TURNS, %node, what, "the driver has panicked, which is a bug: the node stops");
+                let crash = StopReason::Halted(Fault::Crashed { why: format!("a panic: {what}") });
+                // Closing the connections may panic again and again. An earlier fault is the better reason.
                 if self.end.is_some() {
-                    return Some(StopReason::Crashed);
+                    self.end.take_if(|end| !matches!(end, StopReason::Halted(_)));
+                    return Some(self.end.get_or_insert(crash).clone());
                 }
-                self.begin_end(io, StopReason::Crashed);
+                self.begin_end(io, crash);
             }
         }
         self.end.as_ref().filter(|_| self.connections.count() == 0).cloned()
@@ -135,10 +141,11 @@ impl Driver {
         }
         recordings.wait();
         debug!(target: log::TURNS, %node, ?end, "the node has ended");
-        self.ending.reason = end;
+        self.ending.reason = Some(end);
     }
 
     fn step(&mut self, io: &mut dyn Io) -> Option<StopReason> {
+        self.ending.link.timed_calls.note_turn();
         self.connections.collect(io);
         if self.end.is_some() {
             self.connections.advance(io, self.turns.clock().now());
@@ -178,7 +185,7 @@ impl fmt::Debug for Driver {
 
 impl Drop for Ending {
     fn drop(&mut self) {
-        self.link.end(&self.reason);
+        self.link.end(&self.reason.take().unwrap_or_else(StopReason::of_drop));
     }
 }
 

@@ -17,6 +17,7 @@ use crate::driver::recorders::Recorders;
 use crate::driver::start::{PreparedNode, prepare};
 use crate::driver::turns::Turns;
 use crate::error::StartError;
+use crate::fork::ForkGuard;
 use crate::net::connections::Connections;
 use crate::net::loopback::Loopback;
 use crate::ports::control::Control;
@@ -39,6 +40,7 @@ pub fn assemble<B: DiskBackend>(
         control: Control::bind(config)?,
         monitor: Monitor::bind(config)?,
         redis: RedisPort::bind(config)?,
+        process: ForkGuard::default(),
     };
     let (node, limits, handshake_timeout) =
         (settings.node_id().clone(), settings.limits().clone(), settings.rpc_timeout());
@@ -54,7 +56,7 @@ pub fn assemble<B: DiskBackend>(
     let mut connections =
         Connections::new(node, false, policy, handshake_timeout, &limits, link.inbox.waker());
     connections.loopback = Loopback::new(config, local_addr);
-    let driver = Driver::new(link.clone(), turns, connections, disk);
+    let driver = Driver::new(link.clone(), turns, connections, disk)?;
     Ok((Started { handle: Handle::new(link, config.proposal_timeout), driver, ports }, limits))
 }
 

@@ -1,7 +1,9 @@
 //! The ports of a node beside that for its peers.
 
+use std::mem;
 use std::net::SocketAddr;
 
+use crate::fork::ForkGuard;
 use crate::ports::control::Control;
 use crate::ports::monitor::Monitor;
 use crate::ports::redis::RedisPort;
@@ -13,11 +15,24 @@ pub struct Ports {
     pub(super) control: Option<Control>,
     pub(super) monitor: Option<Monitor>,
     pub(super) redis: Option<RedisPort>,
+    pub(super) process: ForkGuard,
+}
+
+impl Drop for Ports {
+    fn drop(&mut self) {
+        // The parent still serves them, and needs the file of its control socket.
+        if self.process.has_forked() {
+            mem::forget((self.control.take(), self.monitor.take(), self.redis.take()));
+        }
+    }
 }
 
 impl Ports {
     /// Closes the ports, and blocks until their last answers are sent and their addresses are free. Call this after the node has ended.
     pub fn close(&self) {
+        if self.process.has_forked() {
+            return;
+        }
         self.control.iter().for_each(Control::close);
         self.monitor.iter().for_each(Monitor::close);
         self.redis.iter().for_each(RedisPort::close);

@@ -30,6 +30,7 @@ mod subscription;
 #[cfg(test)]
 mod tests;
 mod transaction;
+mod watchdog;
 mod watcher;
 
 use std::fmt;
@@ -63,12 +64,15 @@ pub(crate) use shutdown::stop_after_holders;
 pub use subscription::{Subscribers, Subscription};
 pub use transaction::Transaction;
 use transaction::TransactionQueues;
+use watchdog::TimedCalls;
+pub(crate) use watchdog::Watchdog;
 pub use watcher::Watcher;
 
 use crate::clock::TimeSource;
 use crate::driver::inbox::{Inbox, InboxMessage};
 use crate::driver::node_state::{NodeState, StopReason};
 use crate::driver::recorders::FlightHandle;
+use crate::fork::ForkGuard;
 use crate::net::renewal::Renewal;
 use crate::sync::lock;
 use diskeyval_proto::record::FlightRecording;
@@ -138,6 +142,8 @@ pub struct Link {
     waits_for_holders: AtomicBool,
     /// The node leaves its cluster when it stops.
     leaves: AtomicBool,
+    pub(crate) timed_calls: TimedCalls,
+    process: ForkGuard,
     key_watches: KeyWatches,
     latest_revision: Arc<Mutex<mirror::LatestRevision>>,
     /// Each registration that watches its key has a clone.
@@ -206,6 +212,8 @@ impl Link {
             recall: Once::new(),
             waits_for_holders: AtomicBool::new(false),
             leaves: AtomicBool::new(false),
+            timed_calls: TimedCalls::default(),
+            process: ForkGuard::default(),
             key_watches: KeyWatches::default(),
             latest_revision: Arc::default(),
             watching_registrations: Arc::default(),
@@ -341,6 +349,7 @@ impl Handle {
     /// Sends a request. `read` extracts the result from the answer.
     pub fn ask<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
         if let Request::Get { key, read: freshness @ (Read::Local | Read::Lease) } = &request
+            && !self.is_forked()
             && let Some(found) = self.link.inbox.local_reads.get(key, *freshness, || self.now())
         {
             #[cfg(feature = "inspect")]
@@ -359,8 +368,12 @@ impl Handle {
 
     #[inline]
     pub(crate) fn ask_driver<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
-        let (mut promise, pending) = Promise::new(read);
+        let (mut promise, mut pending) = Promise::new(read);
         promise.is_measured = self.is_measured;
+        pending.has_effect = request.has_effect();
+        if !self.is_forked() {
+            self.link.timed_calls.add(&request, self.budget, &promise);
+        }
         self.link.inbox.ask(request, self.budget, promise);
         pending
     }
@@ -392,6 +405,13 @@ impl Handle {
             Ok(status) => explain(&[status]).to_string(),
             Err(error) => error.to_string(),
         }
+    }
+
+    /// Returns `true` in a forked child of the process that runs the node. There, the node counts as halted with
+    /// [`Fault::Forked`](diskeyval_proto::Fault::Forked).
+    #[inline]
+    pub fn is_forked(&self) -> bool {
+        self.link.process.has_forked()
     }
 
     /// Returns `true` if this is the handle of a client.

@@ -14,11 +14,11 @@ use std::{io, process, thread};
 
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::{flag, low_level};
-use tracing::{info, warn};
 
 use crate::api::handle::{Blocking, Handle, Link, shut_down, wait, within};
 use crate::error::StartError;
-use crate::log;
+use crate::fork::ForkGuard;
+use crate::log::{self, info, warn};
 use crate::sync::lock;
 pub(crate) use receiver::{EndedBy, Receiver};
 
@@ -31,7 +31,7 @@ static PROCESS: Mutex<Process> = Mutex::new(Process { receiver: None, links: Vec
 
 struct Process {
     /// `None` until the handlers are installed.
-    receiver: Option<Arc<Receiver>>,
+    receiver: Option<(Arc<Receiver>, ForkGuard)>,
     links: Vec<Weak<Link>>,
 }
 
@@ -64,10 +64,11 @@ impl Handle {
         }
         let mut process = lock(&PROCESS);
         let receiver = match process.receiver.clone() {
-            Some(receiver) => receiver,
-            None => install().map_err(|source| StartError::io("handle signals", source))?,
+            // A forked child lacks the thread.
+            Some((receiver, installer)) if !installer.has_forked() => receiver,
+            _ => install().map_err(|source| StartError::io("handle signals", source))?,
         };
-        process.receiver = Some(receiver.clone());
+        process.receiver = Some((receiver.clone(), ForkGuard::default()));
         process.links.retain(|link| link.strong_count() > 0);
         process.links.push(link.clone());
         Ok(SignalGuard { link, receiver, is_simulated: false })

@@ -7,7 +7,6 @@
 use bytes::Bytes;
 use diskeyval_proto::internal::{KeyRangeExt, Lifetime, ViewExt, is_lock_key};
 use diskeyval_proto::{Error, Expect, KeyRange, Op, OpResult, Read, Refusal, Scan, Status, View};
-use tracing::{info, warn};
 
 use super::history::replay;
 use super::retries::Steps;
@@ -15,7 +14,7 @@ use super::safety_copy::{self, NewPage, Pair, Writer};
 use super::{Awaited, Operate, caller_has_left, text};
 use crate::api::lock_queue::QUEUES;
 use crate::disk::deleted::Deleted;
-use crate::log;
+use crate::log::{self, info, warn};
 
 /// Returns where a copy of the keys with a prefix would lie, or why there would be none.
 fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(Deleted, Status), String> {

@@ -114,7 +114,7 @@ pub(super) fn force_unlock(node: &dyn Operate, name: &[u8], token: Option<u64>) 
             // The node of a client logs the release.
             if !node.is_client() {
                 let holder = node.status().as_ref().map(Hosts::of).unwrap_or_default().add_to(&holder);
-                tracing::warn!(target: crate::log::HANDLE, node = %node.id(), token = held, "`unlock --force` has taken the lock \"{shown}\" from {holder}");
+                crate::log::warn!(target: crate::log::HANDLE, node = %node.id(), token = held, "`unlock --force` has taken the lock \"{shown}\" from {holder}");
             }
             format!("ok {held} {holder}")
         }

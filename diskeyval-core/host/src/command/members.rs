@@ -72,7 +72,7 @@ fn check_addition(node: &dyn Operate, id: &NodeId) -> Option<String> {
             Some(format!("{id} is a key: `add {id} 1` counts, and `add {id}=HOST:PORT` adds a member"))
         }
         _ => {
-            tracing::warn!(target: log::HANDLE, node = %node.id(), "{id} is added as a member without an address: `remove {id}` undoes that");
+            log::warn!(target: log::HANDLE, node = %node.id(), "{id} is added as a member without an address: `remove {id}` undoes that");
             None
         }
     }

@@ -11,13 +11,12 @@ use bytes::Bytes;
 use diskeyval_proto::internal::{Lifetime, OpExt};
 use diskeyval_proto::{Error, Expect, Op, Read, Status};
 use serde::Serialize;
-use tracing::info;
 
 use super::operate::json;
 use super::response::write_list;
 use super::retries::Steps;
 use super::{Arguments, Awaited, Operate, Response, text};
-use crate::log;
+use crate::log::{self, info};
 
 /// What becomes of a key.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]

@@ -6,11 +6,9 @@
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
-use tracing::warn;
-
 use super::open_directory::OpenDirectory;
 use super::volume::VolumeGauge;
-use crate::log;
+use crate::log::{self, warn};
 use crate::sync::lock;
 
 /// The latest is the last.

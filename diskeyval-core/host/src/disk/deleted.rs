@@ -7,12 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_proto::internal::SmallSort;
-use tracing::warn;
 
 use super::data_directory::DataDirectory;
 use super::open_directory::Access;
 use crate::clock::since_1970;
-use crate::log;
+use crate::log::{self, warn};
 
 const NAME: &str = "deleted";
 const KEPT: Duration = Duration::from_secs(24 * 3600);

@@ -7,14 +7,13 @@ use std::process;
 use std::sync::Arc;
 
 use diskeyval_proto::FileName;
-use tracing::warn;
 
 use super::data_directory::{DataDirectory, Listing, Location};
 use super::deleted::Deleted;
 use super::open_directory::{Access, OpenDirectory};
 use super::permissions::{self, cannot_use};
 use crate::error::StartError;
-use crate::log;
+use crate::log::{self, warn};
 use crate::takeover::take_over;
 
 /// The name of the lock file, which always stays. Releases up to 0.1.5 lock only this file, and not every system can lock a directory.

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::{DiskDone, DiskError, DiskOp, FileName, Instant};
-use tracing::warn;
 
 use crate::clock::Clock;
 use crate::disk::data_directory::Location;
@@ -15,7 +14,7 @@ use crate::disk::deferred_close::DeferredClose;
 use crate::disk::directory::{Directory, quarantine_name, unfinished_name};
 use crate::disk::open_directory::{Access, OpenDirectory};
 use crate::error::too_many_open;
-use crate::log;
+use crate::log::{self, warn};
 
 /// Carries out disk operations.
 #[doc(alias = "Perform")]

@@ -114,7 +114,7 @@ impl Recoverable {
 /// Warns if the revisions of a new cluster are above those that a restore would choose at this date.
 pub(crate) fn warn_if_ahead(report: &Recovery, date: Duration) {
     if report.revision > revision_ceiling(date) {
-        tracing::warn!(
+        crate::log::warn!(
             target: crate::log::START, node = %report.node,
             "the revisions are ahead of the date: check the clock of this machine, and give a later `restore` the last revision with `--above`"
         );

@@ -6,12 +6,11 @@ use std::task::Waker;
 use std::time::Duration;
 
 use diskeyval_proto::{DiskDone, DiskError, DiskOp, NodeId, OpId};
-use tracing::{error, warn};
 
 use crate::clock::Clock;
 use crate::disk::files::{DiskBackend, completes_with, describe_disk_op};
 use crate::error::RAISE_LIMIT;
-use crate::log;
+use crate::log::{self, error, warn};
 
 /// Slower operations are logged.
 const SLOW_OPERATION: Duration = Duration::from_secs(1);

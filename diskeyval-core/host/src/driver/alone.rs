@@ -5,10 +5,9 @@ use std::net::SocketAddr;
 
 use diskeyval_proto::internal::without_cluster;
 use diskeyval_proto::{Config, ConfigError};
-use tracing::info;
 
 use crate::error::StartError;
-use crate::log;
+use crate::log::{self, info};
 use crate::net::discovery::stored_id;
 use crate::net::secret::new_secret;
 

@@ -6,10 +6,9 @@
 use diskeyval_proto::identity::Identity;
 use diskeyval_proto::internal::{Hosts, StatusExt};
 use diskeyval_proto::{CloseReason, DialError, Event, FileName, Instant, NodeId, Status};
-use tracing::{debug, error, info, warn};
 
 use super::problem_log::ProblemLog;
-use crate::log;
+use crate::log::{self, debug, error, info, warn};
 use crate::troubles::{is_interrupted_handshake, is_mistake};
 
 /// So many hosts are remembered.

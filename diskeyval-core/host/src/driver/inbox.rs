@@ -13,8 +13,9 @@ use crate::clock::Clock;
 use crate::driver::dropped_writes::DroppedWrites;
 use crate::driver::local_reads::LocalReads;
 use crate::driver::node_state::StopReason;
+use crate::fork::PerProcess;
 use crate::net::renewal::RenewalError;
-use crate::sync::{Arc, Mutex, MutexGuard, OnceLock, lock};
+use crate::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use crate::troubles::Troubles;
 
 /// A message to the driver.
@@ -86,7 +87,7 @@ pub(crate) trait PortFiles: Send + Sync {
 
 /// Requests since the last turn. The driver takes all of them at once.
 pub struct Inbox<R> {
-    state: Mutex<State<R>>,
+    state: PerProcess<State<R>>,
     wake: Arc<dyn Fn() + Send + Sync>,
     /// How long a node with discovery may wait for a successor when it ends.
     pub(crate) handover: OnceLock<Duration>,
@@ -124,7 +125,7 @@ struct State<R> {
 impl<R: Requester> Inbox<R> {
     /// Creates an empty inbox. `wake` ends the driver's wait.
     pub fn new(limits: &Limits, wake: impl Fn() + Send + Sync + 'static) -> Inbox<R> {
-        let state = State {
+        let state = |end| State {
             messages: Vec::new(),
             postponed: Vec::new(),
             admission: Admission::new(limits),
@@ -132,7 +133,7 @@ impl<R: Requester> Inbox<R> {
             stopping: false,
             is_retired: false,
             asleep: false,
-            end: None,
+            end,
             leases: 0,
             backups: 0,
             clock: None,
@@ -143,7 +144,7 @@ impl<R: Requester> Inbox<R> {
             redis_load: Arc::default(),
             troubles: Arc::default(),
             local_reads: LocalReads::default(),
-            state: Mutex::new(state),
+            state: PerProcess::new(state(None), state(Some(StopReason::FORKED))),
             wake: Arc::new(wake),
             handover: OnceLock::new(),
         }
@@ -209,6 +210,27 @@ impl<R: Requester> Inbox<R> {
             }
             (Err(_), _) => {}
         }
+    }
+
+    /// Removes the requests that fulfil a condition before the driver has taken them, and returns their receivers.
+    pub(crate) fn withdraw(&self, is_withdrawn: impl Fn(&Request, &R) -> bool) -> Vec<R> {
+        let (mut state, mut withdrawn) = (self.lock(), Vec::new());
+        state.admission.end();
+        for message in mem::take(&mut state.messages) {
+            match message {
+                InboxMessage::Request { request, reply, .. } if is_withdrawn(&request, &reply) => {
+                    withdrawn.push(reply)
+                }
+                message => {
+                    if let InboxMessage::Request { request, .. } = &message {
+                        // It was admitted among more.
+                        _ = state.admission.admit(request);
+                    }
+                    state.messages.push(message);
+                }
+            }
+        }
+        withdrawn
     }
 
     /// Keeps a request until the driver has paused. Only the driver calls this, while it delivers answers.
@@ -331,7 +353,7 @@ impl<R: Requester> Inbox<R> {
     }
 
     fn lock(&self) -> MutexGuard<'_, State<R>> {
-        lock(&self.state)
+        self.state.lock()
     }
 }
 

@@ -133,11 +133,23 @@ pub enum StopReason {
     Stopped,
     /// The node halted because of a fault.
     Halted(Fault),
-    /// The driver was dropped, or panicked because of a bug.
+    /// The program dropped the driver.
     Crashed,
 }
 
 impl StopReason {
+    /// What a forked child sees of the nodes of its parent.
+    #[doc(hidden)]
+    pub const FORKED: StopReason = StopReason::Halted(Fault::Forked);
+
+    /// Returns why a node ends whose driver is being dropped on this thread.
+    pub(crate) fn of_drop() -> StopReason {
+        match std::thread::panicking() {
+            true => StopReason::Halted(Fault::Crashed { why: "its thread has panicked".into() }),
+            false => StopReason::Crashed,
+        }
+    }
+
     /// Returns the error of a request that had no effect.
     pub fn refusal(&self) -> Refusal {
         match self {

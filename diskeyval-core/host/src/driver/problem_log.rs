@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use diskeyval_proto::internal::{Problem, ProblemKind, problems};
 use diskeyval_proto::{Instant, NodeId, Standing, Status};
-use tracing::warn;
 
-use crate::log;
+use crate::log::{self, warn};
 
 /// The time between two checks.
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);

@@ -12,7 +12,6 @@ use std::time::Duration;
 use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::record::{Alarm, FlightRecorder, FlightRecording, FullRecorder, Recorder, pack, utc};
 use diskeyval_proto::{Config, Effect, Engine, Input, Instant, NodeId, Seed, Settings};
-use tracing::{info, warn};
 
 use crate::clock::{Clock, since_1970};
 use crate::disk::data_directory::DataDirectory;
@@ -21,7 +20,7 @@ use crate::disk::permissions;
 use crate::driver::flight::Flight;
 use crate::driver::node_state::StopReason;
 use crate::error::{StartError, io_error_text};
-use crate::log;
+use crate::log::{self, info, warn};
 use crate::sync::lock;
 
 /// The minimum time between two flight recordings that a node saves by itself, and the number of files that it keeps.

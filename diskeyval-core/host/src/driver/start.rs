@@ -7,13 +7,12 @@ use diskeyval_proto::identity::{Identity, of_certificate};
 use diskeyval_proto::internal::{AddressExt, ClientSettingsExt, ConfigExt, SettingsExt, pem};
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{ClientConfig, ClientSettings, Config, Secret, Seed, Settings};
-use tracing::{info, warn};
 
 use crate::crypto::seed;
 use crate::disk::directory::Directory;
 use crate::driver::memory::with_memory;
 use crate::error::StartError;
-use crate::log;
+use crate::log::{self, info, warn};
 use crate::net::discovery::{choose_id, without_loopback};
 use crate::net::renewal::Renewal;
 use crate::net::rotation::with_repeated_names;

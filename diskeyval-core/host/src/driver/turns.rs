@@ -22,7 +22,6 @@ use diskeyval_proto::{
     Address, Answer, CertificateStatus, Certificates, CloseReason, ConnId, DialId, DiskOp, Effect, Error,
     Event, Input, Instant, Metrics, NodeId, OpId, Request, Standing, Status, Ticket,
 };
-use tracing::{debug, error, warn};
 
 pub use self::driven::Driven;
 pub use self::tickets::Tickets;
@@ -37,7 +36,7 @@ use crate::driver::memory::MemoryGauge;
 use crate::driver::node_state::{NodeState, StopReason};
 use crate::driver::problem_log;
 use crate::driver::recorders::{FlightHandle, PendingRecordings, Recorders};
-use crate::log;
+use crate::log::{self, debug, error, warn};
 use crate::net::discovery::Resolver;
 use crate::net::loopback::Loopback;
 use crate::net::renewal::ExpiryWarnings;

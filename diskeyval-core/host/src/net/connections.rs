@@ -25,7 +25,6 @@ use diskeyval_proto::{
     Origin,
 };
 use rustls::pki_types::CertificateDer;
-use tracing::debug;
 
 use self::admission::Admission;
 use self::dials::{Dial, Lookup};
@@ -33,7 +32,7 @@ use super::io::{Happened, Io, Peer, Report};
 use super::loopback::Loopback;
 use super::renewal::client_certificates;
 use super::rotation::Rotation;
-use crate::log;
+use crate::log::{self, debug};
 
 /// The time that a closing connection has to deliver its remaining bytes.
 const CLOSING: Duration = Duration::from_secs(1);

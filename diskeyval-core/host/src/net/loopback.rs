@@ -6,9 +6,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use diskeyval_proto::{Answer, Config, Error, NodeId, Refusal};
-use tracing::warn;
 
-use crate::log;
+use crate::log::{self, warn};
 
 /// Detects that a node listens only on the loopback interface and dials a peer on another machine. Reports
 /// that once in the log, and then in the status and in refusals.

@@ -16,11 +16,10 @@ use std::time::Duration;
 
 use diskeyval_proto::{Config, NodeId};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use tracing::info;
 
 use crate::command::{self, Operate};
 use crate::error::StartError;
-use crate::log;
+use crate::log::{self, info};
 use crate::net::inbound::AcceptErrors;
 use crate::ports::CONTROL_SOCKET;
 use crate::ports::connections::{Connection, Connections};

@@ -48,6 +48,7 @@ impl Error {
                 | Refusal::NoRoom { .. }
                 | Refusal::SessionEnded
                 | Refusal::Contended { .. }
+                | Refusal::Blocked { .. }
                 | Refusal::NotYet { .. }
                 | Refusal::ByNode { is_temporary: true, .. }
                 | Refusal::MembershipBusy { .. },
@@ -229,6 +230,11 @@ pub enum Refusal {
     /// A transaction of a remote client has read a key that the client still has to fetch. Its function is then called again, so
     /// only that function sees this error.
     NotFetched,
+    /// The thread of this node has not run until the time limit had passed, for example because the log of the program blocks.
+    Blocked {
+        /// What blocks it, and what to do.
+        why: &'static str,
+    },
 }
 
 impl Refusal {
@@ -307,6 +313,7 @@ impl fmt::Display for Refusal {
                  writes over more keys, or count by `add`"
             ),
             Refusal::NotFetched => f.write_str("the key is not fetched yet: return this error, and the transaction runs again"),
+            Refusal::Blocked { why } => write!(f, "the thread of the node is blocked: {why}"),
             Refusal::Codec { why } => write!(f, "the value does not fit its type: {why}"),
         }
     }

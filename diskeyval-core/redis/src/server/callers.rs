@@ -12,6 +12,7 @@ use super::Server;
 use super::connection::{Connection, Request};
 use super::session::Session;
 use crate::commands::{Run, table};
+use crate::log::log;
 
 /// The most open connections that are listed.
 const MAX_LISTED: usize = 256;
@@ -63,8 +64,8 @@ impl Session {
 /// Logs who has flushed between two revisions.
 pub(super) fn log_flush(node: &str, caller: &str, before: u64, until: Option<u64>) {
     let until = until.map(|until| format!(" {until}")).unwrap_or_default();
-    tracing::info!(
-        target: crate::LOG, %node, "the Redis client {caller} has flushed keys: `undo \"\" {before}{until}` brings them back while the history has them"
+    log!(
+        info, %node, "the Redis client {caller} has flushed keys: `undo \"\" {before}{until}` brings them back while the history has them"
     );
 }
 

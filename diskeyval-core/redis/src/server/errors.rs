@@ -28,11 +28,13 @@ pub(super) fn is_out_of_memory(error: &Error) -> bool {
 
 /// Returns whether an error shows that this node reaches no majority.
 pub(super) fn is_cut_off(error: &Error) -> bool {
-    use Refusal::{Damaged, Halted, NoQuorum, NotAdmitted, Stopped};
+    use Refusal::{Blocked, Damaged, Halted, NoQuorum, NotAdmitted, Stopped};
     matches!(
         error,
         Error::Unknown(_)
-            | Error::Refused(NoQuorum { .. } | NotAdmitted { .. } | Damaged(_) | Halted(_) | Stopped)
+            | Error::Refused(
+                NoQuorum { .. } | NotAdmitted { .. } | Blocked { .. } | Damaged(_) | Halted(_) | Stopped
+            )
     )
 }
 
@@ -52,6 +54,7 @@ fn is_permanent(why: &Refusal) -> bool {
         | Refusal::NotFetched => true,
         Refusal::ByNode { is_temporary, .. } => !is_temporary,
         Refusal::Overloaded { .. }
+        | Refusal::Blocked { .. }
         | Refusal::NoQuorum { .. }
         | Refusal::LogFull { .. }
         | Refusal::NotAdmitted { .. }

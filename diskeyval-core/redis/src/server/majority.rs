@@ -10,6 +10,7 @@ use diskeyval_proto::{Error, Instant, Read, Refusal};
 
 use super::errors::is_cut_off;
 use super::{Ask, InFlight, Server};
+use crate::log::log;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -28,7 +29,7 @@ pub(super) struct Majority {
 impl Majority {
     pub(super) fn confirm(&mut self) {
         if core::mem::take(&mut self.is_lost) {
-            tracing::info!(target: crate::LOG, "this node reaches a majority again, and keeps its Redis clients");
+            log!(info, "this node reaches a majority again, and keeps its Redis clients");
         }
         self.unconfirmed = 0;
     }
@@ -63,7 +64,10 @@ impl Server {
             && !is(Mutant::ClientsStayWithoutMajority)
         {
             if !core::mem::replace(&mut majority.is_lost, true) {
-                tracing::warn!(target: crate::LOG, "this node has reached no majority for 5 s, and disconnects its Redis clients until it does");
+                log!(
+                    warn,
+                    "this node has reached no majority for 5 s, and disconnects its Redis clients until it does"
+                );
             }
             self.sentinel.forget_failures();
             self.connections.keys().copied().collect::<Vec<_>>().into_iter().for_each(|id| self.abort(id));

@@ -90,7 +90,11 @@ impl Failure {
     /// The node has halted.
     pub(crate) fn halted(fault: &Fault) -> Failure {
         // A restart reads the state anew, and tries the disk again.
-        let code = if matches!(fault, Fault::Storage(_) | Fault::Corrupted { .. }) { FAILED } else { HALTED };
+        let code = if matches!(fault, Fault::Storage(_) | Fault::Corrupted { .. } | Fault::Crashed { .. }) {
+            FAILED
+        } else {
+            HALTED
+        };
         Failure::new(code, format!("the node has halted: {fault}"))
     }
 
@@ -208,5 +212,6 @@ mod tests {
         let code = |fault: Fault| Failure::halted(&fault).code;
         assert_eq!([Fault::Diverged { at: Index(1) }, Fault::Superseded].map(code), [7, 7]);
         assert_eq!(code(Fault::Corrupted { at: Index(1) }), 1);
+        assert_eq!(code(Fault::Crashed { why: "a panic".into() }), 1);
     }
 }

@@ -177,14 +177,20 @@ impl Handle {
 
     /// Takes part in elections.
     pub fn campaign(&self, name: impl IntoBytes, ttl: Duration) -> Campaign {
-        Campaign { handle: self.clone(), name: name.into_bytes(), ttl, attempt: Mutex::default() }
+        Campaign {
+            handle: self.clone(),
+            name: name.into_bytes(),
+            ttl,
+            attempt: Mutex::default(),
+            has_halted: false,
+        }
     }
 
     async fn get_elected(self, name: Bytes, ttl: Duration) -> Elected {
         let (mut report_at, mut interval) = (self.deadline(), self.budget.max(RETRY_PAUSE));
         loop {
             let error = match self.lock(name.clone(), ttl).await {
-                Err(Error::Refused(Refusal::Stopped | Refusal::Halted(_))) => return None,
+                Err(Error::Refused(Refusal::Stopped)) => return None,
                 // An attempt that fails has released the lock, so another one is safe.
                 Err(error) if error.is_retryable() || is_lost_attempt(&error) => error,
                 result => return Some(result),
@@ -194,7 +200,7 @@ impl Handle {
                 if matches!(error, Error::Refused(Refusal::OutOfMemory { .. })) {
                     return Some(Err(error));
                 }
-                tracing::warn!(target: crate::log::HANDLE, node = %self.id(), %error, "a campaign cannot enter its queue, and keeps trying");
+                crate::log::warn!(target: crate::log::HANDLE, node = %self.id(), %error, "a campaign cannot enter its queue, and keeps trying");
                 interval = interval.saturating_mul(2);
                 report_at = self.now() + interval;
             }
@@ -212,23 +218,30 @@ pub struct Campaign {
     ttl: Duration,
     /// The mutex is never locked: it only makes this type `Sync`.
     attempt: Mutex<Option<Pin<Box<dyn Future<Output = Elected> + Send>>>>,
+    /// The fault is returned only once, so that a loop that ignores errors ends, too.
+    has_halted: bool,
 }
 
 impl Campaign {
     /// Waits until this process is elected. Returns `None` when the node has stopped.
     ///
     /// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It returns other errors, and
-    /// [`Refusal::OutOfMemory`] if even the reserve for locks stays full.
+    /// [`Refusal::OutOfMemory`] if even the reserve for locks stays full. If the node has halted, it returns
+    /// [`Refusal::Halted`] once, and then ends.
     pub async fn next(&mut self) -> Option<Result<Lock, Error>> {
         poll_fn(|context| self.poll_next(context)).await
     }
 
     /// Polls for the result of [`next`](Campaign::next).
     pub fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<Result<Lock, Error>>> {
+        if self.has_halted {
+            return Poll::Ready(None);
+        }
         let attempt = self.attempt.get_mut().unwrap_or_else(PoisonError::into_inner);
         let begin = || Box::pin(self.handle.clone().get_elected(self.name.clone(), self.ttl)) as _;
         let elected = ready!(attempt.get_or_insert_with(begin).as_mut().poll(context));
         *attempt = None;
+        self.has_halted = matches!(elected, Some(Err(Error::Refused(Refusal::Halted(_)))));
         Poll::Ready(elected)
     }
 }

@@ -18,6 +18,9 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit for a snapshot: a snapshot in progress has to end first, and the disk serves the log as well.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 
+/// How often a node that ends is asked whether it still runs, and its time to answer.
+const END_PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+
 const NOT_SETTLED: &str = "this replica has not reached all voters yet, so a rollout must wait: a voter that is gone is replaced \
     after `replaceAfterMs`, and `status` names it";
 
@@ -99,6 +102,17 @@ impl Handle {
             self.within(super::releases::LIMIT, self.link.releases.answered()).await;
         }
     }
+
+    /// Waits until everything is closed. Returns `false` instead if the thread of the node is blocked.
+    pub async fn wait_end_unless_blocked(&self) -> bool {
+        while self.within(END_PROBE_TIMEOUT, self.wait_end()).await.is_none() {
+            let probe = self.with_timeout(END_PROBE_TIMEOUT).ask_driver(Request::View, |_| Some(Ok(())));
+            if let Err(Error::Refused(Refusal::Blocked { .. })) = probe.await {
+                return false;
+            }
+        }
+        true
+    }
 }
 
 /// # Members and leadership
@@ -131,7 +145,7 @@ impl Handle {
         let recovery =
             self.with_default_timeout(CHANGE_TIMEOUT).ask(Request::Recover, answered!(Recovered)).await?;
         let Recovery { node, former, cluster, kept, .. } = &recovery;
-        tracing::warn!(target: log::HANDLE, %node, "forced the new cluster {cluster} from this node, with all entries up to {kept} of the cluster {former}");
+        log::warn!(target: log::HANDLE, %node, "forced the new cluster {cluster} from this node, with all entries up to {kept} of the cluster {former}");
         Ok(recovery)
     }
 

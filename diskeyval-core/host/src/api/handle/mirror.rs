@@ -21,6 +21,7 @@ use super::pending::mismatched_answer;
 use super::{Handle, Promise, answered, lock};
 use crate::api::typed::{Decoder, Encoding};
 use crate::driver::inbox::InboxMessage;
+use crate::driver::node_state::StopReason;
 use freshness::Freshness;
 pub(super) use freshness::LatestRevision;
 pub use view::MirrorView;
@@ -167,6 +168,9 @@ impl<T> Mirror<T> {
 
     /// Waits until the keys have changed since the last call, and returns them.
     pub async fn changed(&mut self) -> Result<MirrorView<T>, Error> {
+        if self.shared.handle.is_forked() {
+            return Err(StopReason::FORKED.refusal().into());
+        }
         loop {
             // Listens before it reads, so that no change is missed.
             let changed = self.shared.changed.listen();

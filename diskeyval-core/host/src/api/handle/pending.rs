@@ -8,7 +8,7 @@ use std::fmt;
 use std::future::Future;
 use std::mem;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::task::{Context, Poll, Waker};
 
 use diskeyval_proto::{Answer, Doubt, Error, Refusal, Ticket};
@@ -16,6 +16,8 @@ use diskeyval_proto::{Answer, Doubt, Error, Refusal, Ticket};
 use crate::disk::worker::wake_task;
 use crate::driver::dropped_writes::DroppedWrites;
 use crate::driver::inbox::Requester;
+use crate::driver::node_state::StopReason;
+use crate::fork::ForkGuard;
 use crate::log;
 use crate::sync::lock;
 
@@ -40,24 +42,47 @@ pub struct Pending<T> {
     read: ReadAnswer<T>,
     /// The answer was there at once, and has not been awaited yet.
     is_immediate: bool,
+    pub(super) has_effect: bool,
+    process: ForkGuard,
 }
 
 impl<T> Pending<T> {
     /// Wraps an answer that is known already.
     pub(super) fn ready(answer: Answer, read: ReadAnswer<T>) -> Pending<T> {
         let slot = Arc::new(Slot(Mutex::new(State::Settled(Ok(answer)))));
-        Pending { slot: Receiver(Some(slot)), read, is_immediate: true }
+        Pending { is_immediate: true, ..Pending::of(slot, read) }
+    }
+
+    #[inline]
+    fn of(slot: Arc<Slot>, read: ReadAnswer<T>) -> Pending<T> {
+        Pending {
+            slot: Receiver(Some(slot)),
+            read,
+            is_immediate: false,
+            has_effect: true,
+            process: ForkGuard::default(),
+        }
     }
 
     /// Returns the answer if it has arrived and was not returned before. Does not wait.
     pub fn try_take(&mut self) -> Option<Result<T, Error>> {
-        let answer = self.slot.take()?;
+        let answer = self.take_in_child().or_else(|| self.slot.take())?;
         Some(self.decode(answer))
     }
 
     /// Polls for the answer. After the answer was returned, this stays pending.
     pub fn poll_answer(&mut self, context: &mut Context<'_>) -> Poll<Result<T, Error>> {
-        self.slot.poll(context).map(|answer| self.decode(answer))
+        let answer = self.take_in_child().map_or_else(|| self.slot.poll(context), Poll::Ready);
+        answer.map(|answer| self.decode(answer))
+    }
+
+    /// Returns an error once if this process is a forked child: only the parent gets the answer.
+    #[inline]
+    fn take_in_child(&mut self) -> Option<Result<Answer, Error>> {
+        self.slot
+            .0
+            .take_if(|_| self.process.has_forked())
+            .map(|_| Err(ended_by(&StopReason::FORKED, self.has_effect)))
     }
 
     /// Checks that the answer was not returned before: a caller would wait for it forever.
@@ -75,8 +100,13 @@ impl<T> Pending<T> {
 
 /// Logs that an answer does not fit its request, and returns the error for the caller.
 pub(super) fn mismatched_answer() -> Error {
-    tracing::error!(target: log::HANDLE, "an answer does not fit its request");
+    log::error!(target: log::HANDLE, "an answer does not fit its request");
     Error::Unknown(Doubt::Stopped)
+}
+
+/// Returns the error of a request whose node has ended before it answered.
+fn ended_by(end: &StopReason, may_have_effect: bool) -> Error {
+    if may_have_effect { Error::Unknown(end.doubt()) } else { end.refusal().into() }
 }
 
 impl<T> Future for Pending<T> {
@@ -116,7 +146,7 @@ impl Promise {
     /// Creates both ends.
     pub fn new<T>(read: ReadAnswer<T>) -> (Promise, Pending<T>) {
         let slot = Arc::new(Slot(Mutex::new(State::Open(None, None))));
-        let pending = Pending { slot: Receiver(Some(slot.clone())), read, is_immediate: false };
+        let pending = Pending::of(slot.clone(), read);
         (Promise::of(Some(slot)), pending)
     }
 
@@ -134,6 +164,11 @@ impl Promise {
             #[cfg(feature = "inspect")]
             ticket: None,
         }
+    }
+
+    #[inline]
+    pub(super) fn downgrade(&self) -> WeakPromise {
+        WeakPromise(self.slot.as_ref().map_or_else(Weak::new, Arc::downgrade))
     }
 
     /// Sends the answer.
@@ -161,8 +196,9 @@ impl Requester for Promise {
         let Some(slot) = &self.slot else { return false };
         match &mut *slot.lock() {
             State::Open(_, report) => *report = Some((ticket, to.clone())),
-            State::Dropped => return true,
-            State::Callback(_) | State::Settled(_) | State::Taken => {}
+            // Only the watchdog answers before the engine has the request.
+            State::Dropped | State::Settled(_) | State::Taken => return true,
+            State::Callback(_) => {}
         }
         false
     }
@@ -171,15 +207,46 @@ impl Requester for Promise {
 impl Drop for Promise {
     fn drop(&mut self) {
         let Some(slot) = self.slot.take() else { return };
-        let error =
-            if self.may_have_effect { Error::Unknown(Doubt::Stopped) } else { Refusal::Stopped.into() };
-        slot.settle(Err(error));
+        slot.settle(Err(ended_by(&StopReason::of_drop(), self.may_have_effect)));
     }
 }
 
 impl fmt::Debug for Promise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Promise").field("may_have_effect", &self.may_have_effect).finish_non_exhaustive()
+    }
+}
+
+/// Lets the watchdog answer in place of a [`Promise`].
+pub(super) struct WeakPromise(Weak<Slot>);
+
+impl WeakPromise {
+    /// Returns a number that no other promise has while this exists.
+    pub(super) fn id(&self) -> usize {
+        self.0.as_ptr().addr()
+    }
+
+    /// Returns `false` once both ends are dropped.
+    #[inline]
+    pub(super) fn is_in_use(&self) -> bool {
+        self.0.strong_count() > 0
+    }
+
+    /// Returns `true` if a caller waits for the answer.
+    pub(super) fn is_open(&self) -> bool {
+        self.0.upgrade().is_some_and(|slot| matches!(*slot.lock(), State::Open(..)))
+    }
+
+    /// Answers with an error, unless there is an answer. A write then counts as dropped, so the next acknowledged one settles it.
+    pub(super) fn give_up(&self, error: Error) {
+        let Some(slot) = self.0.upgrade() else { return };
+        let mut state = slot.lock();
+        let State::Open(waker, report) = &mut *state else { return };
+        let waker = waker.take();
+        report.take().into_iter().for_each(|(ticket, dropped)| dropped.push(ticket));
+        *state = State::Settled(Err(error));
+        drop(state);
+        waker.into_iter().for_each(wake_task);
     }
 }
 
@@ -247,7 +314,9 @@ impl Slot {
                 drop(state);
                 function(answer);
             }
-            State::Settled(_) | State::Taken | State::Dropped => {}
+            // The watchdog has answered before.
+            settled @ State::Settled(_) => *state = settled,
+            State::Taken | State::Dropped => {}
         }
     }
 

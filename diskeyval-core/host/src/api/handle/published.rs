@@ -6,16 +6,28 @@ use std::sync::{Mutex, MutexGuard};
 
 use event_listener::{Event, EventListener};
 
-use crate::driver::node_state::NodeState;
+use crate::driver::node_state::{NodeState, StopReason};
+use crate::fork::PerProcess;
 use crate::sync::lock;
 
 /// The published state.
-#[derive(Default)]
 pub struct Published {
-    state: Mutex<NodeState>,
+    state: PerProcess<NodeState>,
     changed: Event,
     /// The leases for whose loss a caller has waited.
     leases: Mutex<BTreeMap<u64, Event>>,
+}
+
+impl Default for Published {
+    fn default() -> Published {
+        let mut in_child = NodeState::default();
+        in_child.end(StopReason::FORKED);
+        Published {
+            state: PerProcess::new(NodeState::default(), in_child),
+            changed: Event::new(),
+            leases: Mutex::default(),
+        }
+    }
 }
 
 impl Published {
@@ -69,7 +81,7 @@ impl Published {
     }
 
     fn lock(&self) -> MutexGuard<'_, NodeState> {
-        lock(&self.state)
+        self.state.lock()
     }
 }
 

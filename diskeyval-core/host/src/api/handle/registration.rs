@@ -44,7 +44,7 @@ impl Handle {
             Registration { handle: self, key: key.into_bytes(), value: value.into_bytes(), ttl, seen: None };
         loop {
             match registration.keep_with_new_lease().await {
-                Err(Error::Refused(Refusal::Stopped | Refusal::Halted(_))) => return Ok(()),
+                Err(Error::Refused(Refusal::Stopped)) => return Ok(()),
                 Err(error) if !error.is_retryable() && !is_lost_attempt(&error) => return Err(error),
                 _ => self.sleep(RETRY_PAUSE).await,
             }

@@ -15,11 +15,10 @@ use std::thread;
 
 use diskeyval_proto::Request;
 use diskeyval_proto::internal::{HANDOVER_LIMIT, Mutant, is};
-use tracing::warn;
 
 use super::{Handle, Link, Pending, Promise, answered, releases, wait};
 use crate::driver::node_state::StopReason;
-use crate::log;
+use crate::log::{self, warn};
 
 /// Asks a node or client to stop, since its process ends. Waits until the program has had time to release its locks, but not for the end.
 pub async fn shut_down(link: Arc<Link>) {
@@ -114,6 +113,9 @@ impl Handle {
     /// the program drops it. A node waits for that for a quarter of its handover, and then leaves the lock to expire.
     pub fn release_and_stop(&self) {
         let link = &self.link;
+        if self.is_forked() {
+            return;
+        }
         if is(Mutant::EndReleasesHeldLocks) {
             return link.send_stop();
         }

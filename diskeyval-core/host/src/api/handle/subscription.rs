@@ -1,20 +1,21 @@
 //! Subscriptions to the events of a node, and the queue of each.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use diskeyval_proto::{Event, Limits, Metrics};
 
-use super::{Handle, Link, lock};
+use super::{Handle, Link};
 use crate::api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
 use crate::disk::worker::wake_task;
+use crate::fork::PerProcess;
 
 /// All subscribers of a node.
 #[derive(Debug)]
 pub struct Subscribers {
     limits: Limits,
-    state: Mutex<State>,
+    state: PerProcess<State>,
 }
 
 #[derive(Debug, Default)]
@@ -27,12 +28,15 @@ struct State {
 
 impl Subscribers {
     pub(super) fn new(limits: &Limits) -> Subscribers {
-        Subscribers { limits: limits.clone(), state: Mutex::default() }
+        Subscribers {
+            limits: limits.clone(),
+            state: PerProcess::new(State::default(), State { is_closed: true, ..State::default() }),
+        }
     }
 
     /// Adds the refused subscriptions to the counters.
     pub fn add_to(&self, metrics: &mut Metrics) {
-        metrics.watchers_refused += lock(&self.state).refused;
+        metrics.watchers_refused += self.state.lock().refused;
     }
 
     /// Queues the events of a turn.
@@ -43,13 +47,13 @@ impl Subscribers {
     }
 
     pub(super) fn close(&self) {
-        lock(&self.state).is_closed = true;
+        self.state.lock().is_closed = true;
         self.wake_if(|_| true);
     }
 
     fn wake_if(&self, has_events: impl Fn(&mut Backlog) -> bool) {
         let mut readers: Vec<Waker> = Vec::new();
-        for (backlog, reader) in lock(&self.state).queues.values_mut() {
+        for (backlog, reader) in self.state.lock().queues.values_mut() {
             if backlog.as_mut().is_some_and(&has_events) {
                 readers.extend(reader.take());
             }
@@ -76,7 +80,7 @@ impl Handle {
         let has_changes = backlog.as_ref().is_none_or(Backlog::has_changes);
         let limits = &self.link.subscribers.limits;
         let backlog = backlog.map(|backlog| fit_backlog(backlog, limits));
-        let (limit, mut state) = (limits.max_watchers, lock(&self.link.subscribers.state));
+        let (limit, mut state) = (limits.max_watchers, self.link.subscribers.state.lock());
         if state.queues.len() >= limit && !state.is_closed {
             state.refused += 1;
             return Err(TooManyWatchers { limit });
@@ -95,7 +99,7 @@ impl Handle {
 impl Subscription {
     /// Polls for the next event. Returns `None` when the node has stopped.
     pub fn poll(&self, context: &Context<'_>) -> Poll<Option<Notice>> {
-        let State { queues, is_closed, .. } = &mut *lock(&self.link.subscribers.state);
+        let State { queues, is_closed, .. } = &mut *self.link.subscribers.state.lock();
         let Some((Some(backlog), reader)) = queues.get_mut(&self.number) else { return Poll::Ready(None) };
         if backlog.is_empty() && !*is_closed {
             *reader = Some(context.waker().clone());
@@ -106,7 +110,7 @@ impl Subscription {
 
     /// Returns the next event if one is waiting.
     pub fn try_next(&self) -> Option<Notice> {
-        self.pop(lock(&self.link.subscribers.state).queues.get_mut(&self.number)?.0.as_mut()?)
+        self.pop(self.link.subscribers.state.lock().queues.get_mut(&self.number)?.0.as_mut()?)
     }
 
     fn pop(&self, backlog: &mut Backlog) -> Option<Notice> {
@@ -118,15 +122,16 @@ impl Subscription {
 
     /// Returns `true` if the node has stopped and all its events were read.
     pub fn is_over(&self) -> bool {
-        let state = lock(&self.link.subscribers.state);
-        state.is_closed && state.queues[&self.number].0.as_ref().is_none_or(Backlog::is_empty)
+        let state = self.link.subscribers.state.lock();
+        state.is_closed
+            && state.queues.get(&self.number).and_then(|queue| queue.0.as_ref()).is_none_or(Backlog::is_empty)
     }
 }
 
 impl Drop for Subscription {
     fn drop(&mut self) {
         // Drop the queue after the unlock: its waker may own another subscription.
-        let _queue = lock(&self.link.subscribers.state).queues.remove(&self.number);
+        let _queue = self.link.subscribers.state.lock().queues.remove(&self.number);
         if self.has_changes {
             self.link.inbox.listen(false);
         }
@@ -135,9 +140,12 @@ impl Drop for Subscription {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Mutex;
+
     use super::*;
     use crate::api::handle::{Blocking, NodeInfo};
     use crate::driver::node_state::StopReason;
+    use crate::sync::lock;
     use diskeyval_proto::Limits;
 
     /// An executor that has ended drops the task instead of running it, together with what the task waits for.
@@ -158,7 +166,7 @@ mod tests {
         assert!(first.poll(&Context::from_waker(&gone.clone().into())).is_pending());
         *lock(&gone.0) = Some(first);
         link.subscribers.publish(&[Event::Admitted]);
-        assert_eq!(lock(&link.subscribers.state).queues.len(), 1);
+        assert_eq!(link.subscribers.state.lock().queues.len(), 1);
         link.end(&StopReason::Stopped);
         assert!(!other.is_over());
         assert_eq!((other.try_next(), other.is_over()), (Some(Event::Admitted.into()), true));

@@ -9,10 +9,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use event_listener::Event;
-use tracing::warn;
 
 use crate::api::handle::{Runtime, within};
-use crate::log;
+use crate::log::{self, warn};
 use crate::sync::lock;
 
 /// How long a signal is kept for the next wait. Docker kills a process after 10 s.

@@ -7,10 +7,9 @@ use std::time::Duration;
 use std::{io, thread};
 
 use diskeyval_proto::{Address, ConnId, DialError, DialId, Input, Instant, NodeId, Origin};
-use tracing::debug;
 
 use super::{Connection, Connections, Stage};
-use crate::log;
+use crate::log::{self, debug};
 use crate::net::io::Io;
 use crate::net::sockets::{dial_error, resolve};
 

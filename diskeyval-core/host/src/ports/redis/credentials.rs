@@ -178,7 +178,7 @@ fn password(text: &str) -> Result<String, String> {
         return Err("the file has several lines: the password is one".into());
     }
     if password.ends_with(char::is_whitespace) {
-        tracing::warn!(target: log::REDIS, "the password for Redis clients ends with a space, which clients must send");
+        log::warn!(target: log::REDIS, "the password for Redis clients ends with a space, which clients must send");
     }
     Ok(password.into())
 }

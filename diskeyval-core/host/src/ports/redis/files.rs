@@ -66,7 +66,7 @@ impl RedisFiles {
     fn load(&self, state: &mut State, texts: Texts) {
         let errors = state.loaded.update(&texts);
         for error in errors.iter().filter(|error| !state.errors.contains(error)) {
-            tracing::warn!(target: log::REDIS, "{}", RenewalError::from(error.clone()));
+            log::warn!(target: log::REDIS, "{}", RenewalError::from(error.clone()));
         }
         (state.texts, state.errors) = (texts, errors);
         self.publish(state);
@@ -80,7 +80,7 @@ impl RedisFiles {
                 if let Some(Event::CertExpires { whose, days_left }) =
                     warnings.due_for(certificate.name.clone(), &certificate)
                 {
-                    tracing::warn!(target: log::REDIS, whose, days_left, "a certificate of the Redis port expires: renew it");
+                    log::warn!(target: log::REDIS, whose, days_left, "a certificate of the Redis port expires: renew it");
                 }
             }
             if stop.recv_timeout(READ_INTERVAL) != Err(RecvTimeoutError::Timeout) {

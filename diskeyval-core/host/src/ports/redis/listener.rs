@@ -18,7 +18,6 @@ use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::{ServerConfig, ServerConnection};
-use tracing::warn;
 
 use super::ServeRedis;
 use super::credentials::Credentials;
@@ -28,7 +27,7 @@ use super::wait::PortWait;
 use super::wakeup::Wakeup;
 use crate::clock::{Clock, since_1970};
 use crate::error::io_error_text;
-use crate::log;
+use crate::log::{self, warn};
 use crate::net::file_limit::{ConnectionKind, check_file_limit};
 use crate::net::inbound::AcceptErrors;
 use crate::sync::lock;

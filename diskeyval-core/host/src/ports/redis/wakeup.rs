@@ -4,11 +4,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::Wake;
 
-use tracing::warn;
-
 use super::credentials::Credentials;
 use crate::error::io_error_text;
-use crate::log;
+use crate::log::{self, warn};
 use crate::sync::lock;
 
 /// Wakes the thread when the node has answered, when there are other credentials, or when it is to end.

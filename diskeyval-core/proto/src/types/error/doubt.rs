@@ -38,6 +38,11 @@ pub enum Doubt {
         /// The successor.
         node: NodeId,
     },
+    /// The write has taken effect, but its result could not be read.
+    NoResult {
+        /// Why it could not.
+        why: String,
+    },
 }
 
 impl fmt::Display for Doubt {
@@ -51,6 +56,9 @@ impl fmt::Display for Doubt {
             ),
             Doubt::RetryRefused { why } => {
                 write!(f, "an earlier attempt may have had its effect, and another was refused: {why}")
+            }
+            Doubt::NoResult { why } => {
+                write!(f, "the write has taken effect, but its result could not be read: {why}")
             }
             Doubt::GoesOnAlone => f.write_str(
                 "this node was recovered alone, and cannot learn the outcome from its former cluster",

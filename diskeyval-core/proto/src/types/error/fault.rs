@@ -1,5 +1,6 @@
 //! Reasons why a node halts.
 
+use alloc::string::String;
 use core::fmt;
 
 use super::StorageFault;
@@ -41,6 +42,14 @@ pub enum Fault {
         /// Index of the last entry that the state reflects.
         at: Index,
     },
+    /// The thread of the node has panicked, or can no longer wait for its sockets.
+    #[doc(alias = "panic")]
+    Crashed {
+        /// The text of the panic, or the error of the operating system.
+        why: String,
+    },
+    /// This process is a forked child, and the node belongs to its parent, where it is not affected.
+    Forked,
 }
 
 impl fmt::Display for Fault {
@@ -71,6 +80,10 @@ impl fmt::Display for Fault {
                 "the keys at index {at} do not add up to the hash that was kept of them: this machine's memory has failed, or this is a bug"
             ),
             Fault::Storage(why) => why.fmt(f),
+            Fault::Crashed { why } => write!(f, "the node has crashed ({why}): restart it, and report this as a bug"),
+            Fault::Forked => f.write_str(
+                "this process was forked, and has none of the threads of its parent: start nodes and clients after the fork",
+            ),
         }
     }
 }

@@ -16,6 +16,7 @@ use super::budget::{Budget, Exceeded, charge};
 use super::numbers::{self, Random};
 use super::{bits, integers, json, pattern, sha1, values};
 use crate::REDIS_VERSION;
+use crate::log::log;
 use crate::protocol::{Failure, Outcome, Reply, Version};
 
 /// After so many instructions, the budget is checked. A single one can copy all the memory that a script has.
@@ -83,9 +84,9 @@ fn natives(lua: &Lua) -> mlua::Result<Table> {
         let text = text.as_bytes();
         let text = text[..text.len().min(1000)].escape_ascii();
         charge(lua, LOG_STEPS, 0).map(|()| match level {
-            ..=1 => tracing::debug!(target: crate::LOG, "a Redis script says: {text}"),
-            2 => tracing::info!(target: crate::LOG, "a Redis script says: {text}"),
-            _ => tracing::warn!(target: crate::LOG, "a Redis script says: {text}"),
+            ..=1 => log!(debug, "a Redis script says: {text}"),
+            2 => log!(info, "a Redis script says: {text}"),
+            _ => log!(warn, "a Redis script says: {text}"),
         })
     };
     natives.set("log", lua.create_function(log)?)?;
