@@ -27,7 +27,7 @@ fn main() -> Result<(), Box<dyn Error>> {
                     "locks" => locks.push(node.lock(name, Duration::from_secs(10)).await?),
                     _ => {
                         let ops = (0..100).map(|key| Op::set(format!("other/{key}"), vec![0; 100]));
-                        node.batch(ops.collect::<Vec<_>>()).await?;
+                        _ = node.batch(ops.collect::<Vec<_>>()).await?; // without conditions, it always applies
                     }
                 }
             }

@@ -274,12 +274,12 @@ impl<K> Store<K> {
         Pending::new(self.handle.get_with(key, read), self)
     }
 
-    /// Returns all keys and values as this node has applied them, frozen at one revision. A node copies no data,
-    /// but a client downloads all keys. Like
-    /// [`Read::Local`], the view can be stale, and may lack any key before `wait_serving` has returned.
+    /// Returns all keys and values as this node has applied them, frozen at one revision. It copies no data. Like [`Read::Local`],
+    /// the view can be stale. A node that is still loading its keys first waits for a majority.
     ///
     /// # Errors
-    /// [`Error::Refused`] if the node has stopped.
+    /// [`Error::Refused`] if the node has stopped, or is still loading and reaches no majority. A client has no view, since it cannot
+    /// learn when keys expire: use [`scan`](Store::scan) or [`mirror`](Store::mirror).
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.

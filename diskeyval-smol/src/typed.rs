@@ -12,10 +12,11 @@ use crate::mirror::Mirror;
 use crate::store::Node;
 use crate::watcher::Watcher;
 
-/// A handle to the store for values of type `T`. Keys stay bytes. [`Node::typed_json`] and [`Node::typed`] return it.
+/// A handle to the store for values of type `T`. Keys stay bytes. [`Node::typed_json`] and [`Node::typed_postcard`] return it.
 ///
-/// **With [`Node::typed`], `T` must never change.** Postcard stores no names or types: after a new field, old and new programs
-/// cannot read each other's values, and a value of another type, such as a [counter](Node::counter), may be read as a wrong one.
+/// **With [`Node::typed_postcard`], `T` must never change.** Postcard stores no names or types: after a new field, old and new
+/// programs cannot read each other's values, and reordered fields are exchanged without an error. A value of another type, such as a
+/// [counter](Node::counter), may be misread, too.
 /// With [`Node::typed_json`], add fields with `#[serde(default)]`. An old program ignores them, and drops them if it writes the value.
 ///
 /// It is cheap to clone, and keeps its node running. In the state of an application, use `Typed<'static, T>`: it
@@ -84,7 +85,10 @@ impl<T: Serialize> Typed<'_, T> {
     /// ```no_run
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
     /// let seats = node.typed_json::<u32>();
-    /// node.batch([seats.set_op("free", &9)?.only_if(seats.expect_value(&10)?), seats.set_op("sold", &1)?]).await?;
+    /// let sale = [seats.set_op("free", &9)?.only_if(seats.expect_value(&10)?), seats.set_op("sold", &1)?];
+    /// if !node.batch(sale).await?.applied {
+    ///     println!("another sale came first");
+    /// }
     /// # Ok(())
     /// # }
     /// ```
@@ -119,28 +123,6 @@ impl<T: Serialize> Typed<'_, T> {
         Ok(())
     }
 
-    /// Returns the condition that a key has this value, for [`Op::check`] and [`Op::only_if`].
-    ///
-    /// A batch compares bytes, so a value that another version of `T` has written does not match. [`Expect::Revision`] always works.
-    ///
-    /// # Errors
-    /// As [`set_op`](Typed::set_op).
-    pub fn expect_value(&self, value: &T) -> Result<Expect, Error> {
-        self.codec.encode(value).map(Expect::Value)
-    }
-
-    /// Deletes a key if its present value is `expect`, as [`Node::compare_and_delete`] does. Values are compared as by
-    /// [`compare_and_set`](Typed::compare_and_set).
-    ///
-    /// # Errors
-    /// As [`Node::batch`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
-    ///
-    /// # Cancellation
-    /// As [`Node::set`].
-    pub async fn compare_and_delete(&self, key: impl IntoBytes, expect: &T) -> Result<Swap, Error> {
-        self.codec.swap(&self.node.handle, key.into_bytes(), self.expect_value(expect)?, None).await
-    }
-
     /// Sets the value of a key, as [`Node::set`] does.
     ///
     /// # Errors
@@ -168,31 +150,6 @@ impl<T: Serialize> Typed<'_, T> {
         self.node.set_with(key, self.codec.encode(value)?, expiry).await
     }
 
-    /// Sets the value of a key if its present value is `expect`, or if there is no such key and `expect` is `None`.
-    /// Otherwise it works as [`Node::compare_and_set`].
-    ///
-    /// A value that was read **through this handle or a clone** matches, even if another version of `T` has written it. That costs a
-    /// second write. A `HashSet`, and with postcard a `HashMap`, has no fixed order and may not match: compare revisions with
-    /// [`compare_and_set_with`](Typed::compare_and_set_with) instead.
-    ///
-    /// # Errors
-    /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized.
-    ///
-    /// # Cancellation
-    /// As [`Node::set`].
-    pub async fn compare_and_set(
-        &self,
-        key: impl IntoBytes,
-        expect: Option<&T>,
-        value: &T,
-    ) -> Result<Swap, Error> {
-        let expect = match expect {
-            Some(expected) => self.expect_value(expected)?,
-            None => Expect::Absent,
-        };
-        self.compare_and_set_with(key, expect, value).await
-    }
-
     /// Sets the value of a key if the key is as `expect` says, as [`Node::compare_and_set`] does. With
     /// [`Expect::Revision`] this works for every type; [`get_versioned`](Typed::get_versioned) returns the revision.
     ///
@@ -212,6 +169,54 @@ impl<T: Serialize> Typed<'_, T> {
 }
 
 impl<T: Serialize + DeserializeOwned> Typed<'_, T> {
+    /// Returns the condition that a key has this value, for [`Op::check`] and [`Op::only_if`].
+    ///
+    /// A batch compares bytes, so a value that another version of `T` has written does not match. [`Expect::Revision`] always works.
+    ///
+    /// # Errors
+    /// As [`set_op`](Typed::set_op), and if equal values have different bytes, as with a `HashSet` or `HashMap`.
+    pub fn expect_value(&self, value: &T) -> Result<Expect, Error> {
+        self.codec.expect_in_batch(value)
+    }
+
+    /// Deletes a key if its present value is `expect`, as [`Node::compare_and_delete`] does. Values are compared as by
+    /// [`compare_and_set`](Typed::compare_and_set).
+    ///
+    /// # Errors
+    /// As [`Node::batch`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized or compared.
+    ///
+    /// # Cancellation
+    /// As [`Node::set`].
+    pub async fn compare_and_delete(&self, key: impl IntoBytes, expect: &T) -> Result<Swap, Error> {
+        self.codec.swap(&self.node.handle, key.into_bytes(), self.codec.expect_in_swap(expect)?, None).await
+    }
+
+    /// Sets the value of a key if its present value is `expect`, or if there is no such key and `expect` is `None`.
+    /// Otherwise it works as [`Node::compare_and_set`].
+    ///
+    /// A value that was read matches, even if another version of `T` has written it. That costs a second write.
+    ///
+    /// A `HashSet`, and with postcard a `HashMap`, has no fixed order. Where that could cause a mismatch, the call is refused: use
+    /// [`update`](Typed::update), or compare revisions with [`compare_and_set_with`](Typed::compare_and_set_with).
+    ///
+    /// # Errors
+    /// As [`Node::set`], and [`Refusal::Codec`](crate::Refusal::Codec) if a value cannot be serialized or compared.
+    ///
+    /// # Cancellation
+    /// As [`Node::set`].
+    pub async fn compare_and_set(
+        &self,
+        key: impl IntoBytes,
+        expect: Option<&T>,
+        value: &T,
+    ) -> Result<Swap, Error> {
+        let expect = match expect {
+            Some(expected) => self.codec.expect_in_swap(expected)?,
+            None => Expect::Absent,
+        };
+        self.compare_and_set_with(key, expect, value).await
+    }
+
     /// Replaces the value of a key by what `change` makes of it, as [`Node::update`] does.
     ///
     /// # Errors
@@ -297,7 +302,9 @@ impl<T: DeserializeOwned> Typed<'_, T> {
     /// Returns the value of a key, and changes when the key expires, as [`Node::get_and_expire`] does.
     ///
     /// # Errors
-    /// As [`Node::get_and_expire`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`.
+    /// As [`Node::get_and_expire`], and [`Refusal::Codec`](crate::Refusal::Codec) if the stored bytes are not a `T`. The key then
+    /// keeps its expiry. If such a value has only just been written, the expiry is changed, and the error is
+    /// [`Doubt::NoResult`](crate::Doubt::NoResult).
     ///
     /// # Cancellation
     /// As [`Node::set`].
@@ -306,9 +313,7 @@ impl<T: DeserializeOwned> Typed<'_, T> {
         key: impl IntoBytes,
         expiry: impl Into<Expiry>,
     ) -> Result<Option<T>, Error> {
-        let key = key.into_bytes();
-        let found = self.node.get_and_expire(key.clone(), expiry).await?;
-        found.map(|found| Ok(self.codec.reading().decode(&key, &found)?.value)).transpose()
+        self.codec.get_and_expire(&self.node.handle, key.into_bytes(), expiry.into()).await
     }
 
     /// Returns the value of a key, as [`Node::get`] does.

@@ -14,7 +14,6 @@ mod history;
 mod init;
 mod kinds;
 pub mod line;
-mod loading;
 mod locks;
 mod members;
 mod operate;

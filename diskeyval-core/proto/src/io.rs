@@ -155,7 +155,7 @@ pub enum Request {
         /// Consistency of the read.
         read: Read,
     },
-    /// Returns all keys, as this node has applied them. Answered at once by [`Answer::View`].
+    /// Returns all keys, as this node has applied them. Answered at once by [`Answer::View`], also while keys are still being loaded.
     View,
     /// Returns all keys, with the consistency of a read. Answered by [`Answer::Viewed`].
     ViewWith {
@@ -163,7 +163,7 @@ pub enum Request {
         read: Read,
     },
     /// Returns the keys of a range, with the consistency of a read. Answered by [`Answer::Viewed`]. A node returns all keys, since that
-    /// costs nothing. A client returns these.
+    /// costs nothing, and answers [`Read::Local`] at once, as [`Request::View`]. A client returns these.
     ViewOf {
         /// The keys.
         range: KeyRange,
@@ -305,10 +305,11 @@ pub enum Read {
     /// `maxClockDriftPermille` in the configuration of the leader. Without it, or without a valid lease, the
     /// read uses ReadIndex. **The result can be stale if clock rates differ by more than configured.**
     Lease,
-    /// Returns what this node has applied, which can be stale by any amount. Never waits for another node. Like a read by a valid
+    /// Returns what this node has applied, which can be stale by any amount. Like a read by a valid
     /// lease at the leader, a read of one key runs on the thread of the caller while the node is between two turns.
     ///
-    /// Before `wait_serving` has returned, the node has only its last snapshot, or no keys at all.
+    /// It waits for other nodes only after a start, while the node is still loading its keys: a read that could miss a key is then
+    /// linearizable.
     #[doc(alias = "serializable")]
     #[doc(alias = "stale")]
     Local,

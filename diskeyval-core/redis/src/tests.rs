@@ -203,7 +203,7 @@ fn a_lock_that_has_passed_on_since_it_was_read_is_neither_renewed_nor_released()
         local.server.receive(CLIENT, &request(line));
         // It reads the key, and is then about to commit.
         step(&mut local);
-        local.write(Op::set("k", "b").into());
+        _ = local.write(Op::set("k", "b").into());
         local.work();
         assert_eq!(local.read(), reply.as_bytes());
         expect(&mut local, &[("GET k", "$1\r\nb"), ("TTL k", ":-1")]);
@@ -269,7 +269,7 @@ fn a_request_that_another_client_was_faster_than_is_carried_out_again() {
     asks.into_iter().for_each(|(number, ask)| local.answer(number, ask));
     // It has read the key, and is about to commit.
     let asks = local.server.work();
-    local.write(Op::set("k", "b").into());
+    _ = local.write(Op::set("k", "b").into());
     asks.into_iter().for_each(|(number, ask)| local.answer(number, ask));
     local.work();
     assert_eq!(local.server.unread(CLIENT), b":2\r\n");
@@ -472,11 +472,11 @@ fn a_transaction_sees_one_state_of_all_keys() {
         ["MULTI", "SET mine 1", "DBSIZE", "KEYS *", "SCAN 0", "DEL mine", "RANDOMKEY", "SET mine 2", "EXEC"];
     local.server.receive(CLIENT, &requests.map(request).concat());
     let view = local.server.work();
-    local.write(Op::set("first", "1").into());
+    _ = local.write(Op::set("first", "1").into());
     view.into_iter().for_each(|(number, ask)| local.answer(number, ask));
     let commit = local.server.work();
     // This comes too late for it.
-    local.write(Op::set("second", "1").into());
+    _ = local.write(Op::set("second", "1").into());
     commit.into_iter().for_each(|(number, ask)| local.answer(number, ask));
     let replies = String::from_utf8(local.read()).expect("text");
     let keys = "*2\r\n$5\r\nfirst\r\n$4\r\nmine\r\n";
@@ -511,7 +511,7 @@ fn a_key_expires_at_the_time_that_was_set() {
     }
     // Another node has set another time.
     local.server.set_time(Instant::ZERO, Duration::from_millis(now));
-    local.write(Op::set("k", "v").expires(core::time::Duration::from_secs(7)).into());
+    _ = local.write(Op::set("k", "v").expires(core::time::Duration::from_secs(7)).into());
     assert_eq!(ask(&mut local, &request("PTTL k")), ":7000\r\n");
 }
 

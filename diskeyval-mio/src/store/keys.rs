@@ -97,7 +97,8 @@ impl<K> Store<K> {
     }
 
     /// Returns the value of a key with its revision, or `None` if there is no such key. `read` selects the consistency:
-    /// [`Read::Local`] returns at once what this node has applied, which can be stale.
+    /// [`Read::Local`] returns at once what this node has applied, which can be stale. A node that is still loading its keys
+    /// waits for a majority before it takes one for absent.
     ///
     /// # Errors
     /// As [`get`](crate::Node::get).
@@ -115,7 +116,7 @@ impl<K> Store<K> {
     /// then**: see [`Typed`].
     ///
     /// Prefer [`typed_json`](Store::typed_json), whose types can change between the releases of your program.
-    pub fn typed<T>(&self) -> Typed<'static, T> {
+    pub fn typed_postcard<T>(&self) -> Typed<'static, T> {
         Typed::new(self.cast(), Encoding::Postcard)
     }
 }

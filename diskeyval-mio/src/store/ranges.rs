@@ -25,7 +25,7 @@ impl<K> Store<K> {
     /// ```
     ///
     /// # Errors
-    /// As [`get`](crate::Node::get).
+    /// As [`get`](crate::Node::get). A client has no [view](crate::Node::view).
     pub fn view_with(&self, read: Read) -> Result<View, Error> {
         wait(self.handle.view_with(read))
     }

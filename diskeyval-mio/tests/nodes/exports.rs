@@ -46,7 +46,7 @@ impl Store {
     }
 
     fn clear(&self) {
-        self.node.batch(self.content().into_keys().map(Op::delete).collect::<Vec<_>>()).expect("a write");
+        _ = self.node.batch(self.content().into_keys().map(Op::delete).collect::<Vec<_>>()).expect("a write");
     }
 }
 

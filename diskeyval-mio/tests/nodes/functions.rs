@@ -53,7 +53,7 @@ impl Counters {
 #[test]
 fn a_typed_view_is_part_of_an_application() {
     let cluster = cluster(1);
-    let counters = Counters { counts: cluster.node(0).typed() };
+    let counters = Counters { counts: cluster.node(0).typed_postcard() };
     let other = counters.clone();
     thread::spawn(move || other.add("visits")).join().expect("no panic").expect("committed");
     assert_eq!(counters.add("visits").expect("committed"), 2);

@@ -38,6 +38,7 @@ mod repeats;
 #[cfg(unix)]
 mod replica_clients;
 mod restore;
+mod right_answers;
 mod rotation;
 mod service_calls;
 mod signals;

@@ -72,7 +72,7 @@ async fn measure(cluster: &Cluster, node: &Handle) -> Result<Vec<(usize, u128, u
     cost!(1, node.get_with("k", Read::Local));
     cost!(2, node.set("k", "v"));
     cost!(2, node.delete("k"));
-    cost!(2, node.batch([Op::set("a", "1"), Op::set("b", "1")]));
+    _ = cost!(2, node.batch([Op::set("a", "1"), Op::set("b", "1")]));
     _ = cost!(2, node.add("n", 1));
     _ = cost!(2, node.compare_and_set("k", diskeyval_core::Expect::Absent, "v"));
     cost!(3, node.update("k", |_| "w"));

@@ -80,7 +80,9 @@ async fn assign(client: &Client, lock: &Lock) -> Result<(), Error> {
         for (job, worker) in Plan::of(&mirror.view()).new_assignments() {
             let assignment = Op::set(format!("app/assigned/{job}"), format!("{worker} {}", lock.token()));
             // The fence: this write may arrive after the next scheduler has been elected.
-            client.batch([lock.check(), assignment]).await?;
+            if !client.batch([lock.check(), assignment]).await?.applied {
+                return Ok(());
+            }
         }
         client.within(TTL, mirror.changed()).await.transpose()?;
     }

@@ -205,7 +205,7 @@ impl<K> Store<K> {
     /// `None` if there is no such key. It takes one request, and a second one for a value of more than 64 KiB.
     ///
     /// # Errors
-    /// As [`set_with`](Node::set_with).
+    /// As [`set_with`](Node::set_with), and [`Doubt::NoResult`](crate::Doubt::NoResult) if the second request fails.
     ///
     /// # Cancellation
     /// As [`set`](Node::set).

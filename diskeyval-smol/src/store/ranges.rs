@@ -25,7 +25,7 @@ impl<K> Store<K> {
     /// ```
     ///
     /// # Errors
-    /// As [`get`](crate::Node::get).
+    /// As [`get`](crate::Node::get). A client has no [view](crate::Node::view).
     ///
     /// # Cancellation
     /// Dropping the future changes nothing.

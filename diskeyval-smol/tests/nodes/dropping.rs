@@ -95,7 +95,7 @@ async fn leader_and_follower(cluster: &Cluster) -> [&Node; 2] {
 }
 
 async fn drop_calls_of_any_store(store: &AnyStore) {
-    let (typed, moment) = (&store.typed::<u8>(), Duration::from_millis(1));
+    let (typed, moment) = (&store.typed_postcard::<u8>(), Duration::from_millis(1));
     let (lease, lock) = (|| store.lease(TTL), || store.lock("l", TTL));
     dropped! { store:
         store.set("k", "v");

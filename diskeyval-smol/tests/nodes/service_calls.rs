@@ -80,7 +80,7 @@ fn a_value_that_could_not_be_read_is_refused() {
     passes(async |node| {
         let written = [
             node.typed_json().set("k", &f64::NAN).await,
-            node.typed().update("k", |_| Untagged::Number(1)).await,
+            node.typed_postcard().update("k", |_| Untagged::Number(1)).await,
         ];
         assert!(
             written.iter().all(|it| matches!(it, Err(Error::Refused(Refusal::Codec { .. })))),

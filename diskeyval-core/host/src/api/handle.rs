@@ -48,6 +48,7 @@ use held_leases::HeldLeases;
 pub use holders::{Holder, HolderWatcher};
 pub(crate) use init::INIT_TIMEOUT;
 use key_watches::KeyWatches;
+pub(super) use keys::after_effect;
 pub use leases::{Fence, Lease, Lock};
 pub(crate) use locks::CALLER_POLL_INTERVAL;
 pub use locks::{Awaited, Campaign};

@@ -27,7 +27,7 @@ pub(super) fn answer_while(node: &dyn Operate, request: Request, is_caller_waiti
             node.submit(Command::set(key, value)).map(|outcome| format!("ok {}", outcome.revision()))
         }
         Request::Get { key } => node.get_with(key.into(), Read::Linearizable).map(read),
-        Request::GetLocal { key } => super::loading::get_local(node, key.into()).map(read),
+        Request::GetLocal { key } => node.get_with(key.into(), Read::Local).map(read),
         Request::Delete { key } => node.submit(Command::delete(key)).map(Deleted::from).map(|deleted| {
             format!("ok {} {}", deleted.revision, if deleted.found { "found" } else { "absent" })
         }),
@@ -54,7 +54,7 @@ pub(super) fn answer_while(node: &dyn Operate, request: Request, is_caller_waiti
         Request::Watch { .. } => Ok(error_reply("`watch` works at a terminal: use `changes`")),
         Request::Backup { file } => ranges::backup(node, &file),
         Request::Peers | Request::Leader | Request::Metrics if node.is_client() => Err(not_for_clients()),
-        Request::State => return super::loading::local_view(node).map_or_else(failed, state),
+        Request::State => return node.view().map_or_else(failed, state),
         Request::Peers => Ok(json(&node.peers())),
         Request::Members => node.members().map(|members| json(&members)),
         Request::Leader => Ok(leader(node)),

@@ -77,7 +77,7 @@ impl Command {
             Command::Request(request) => return answer_while(node, request, is_caller_waiting),
             Command::Slow if node.is_client() => Err(not_for_clients()),
             Command::Slow => node.status().map(|status| json(&reports::slow(status.latencies()))),
-            Command::Largest => super::loading::local_view(node).map(|view| json(&reports::largest(&view))),
+            Command::Largest => node.view().map(|view| json(&reports::largest(&view))),
             Command::Health => {
                 let get = async |key, read| node.get_with(key, read);
                 Ok(crate::api::handle::wait(health::health(node.is_client(), get, async || node.status())))

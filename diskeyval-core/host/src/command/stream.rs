@@ -34,7 +34,6 @@ impl<'n> Stream<'n> {
     pub fn of_node(node: &dyn Operate, command: &CallerCommand) -> Stream<'n> {
         let list = |prefix: &[u8], form, is_local| {
             node.view_with(if is_local { Read::Local } else { Read::Linearizable })
-                .and_then(|view| super::loading::completed(node, view))
                 .map(|view| Stream::of_view(view, KeyRange::prefix(prefix), form))
         };
         let begun = match command {

@@ -24,7 +24,7 @@ struct Segment {
 }
 
 pub(super) fn usage(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Result<Response, Error> {
-    Ok(operate::json(&of(&super::loading::local_view(node)?, &given.bytes(0))).into())
+    Ok(operate::json(&of(&node.view()?, &given.bytes(0))).into())
 }
 
 fn of(view: &View, prefix: &[u8]) -> Value {

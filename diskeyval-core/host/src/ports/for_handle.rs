@@ -18,7 +18,9 @@ const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl<N: AsRef<Handle>> ServeRedis for N {
     fn submit_view(&self, read: Read) -> impl Future<Output = Result<View, Error>> + Send + 'static {
-        self.as_ref().unmeasured().view_with(read)
+        let node = self.as_ref().unmeasured();
+        // A node that is still loading serves the keys that it has.
+        if read == Read::Local { node.view_so_far() } else { node.view_with(read) }
     }
 
     fn submit_batch(

@@ -49,7 +49,7 @@ pub(crate) enum Wanted {
 
 impl Wanted {
     /// The answer to a read that failed.
-    pub(super) fn failed(&self, error: Error) -> Answer {
+    pub(crate) fn failed(&self, error: Error) -> Answer {
         match self {
             Wanted::Key(_) => Answer::Read(Err(error)),
             Wanted::View => Answer::Viewed(Err(error)),

@@ -77,7 +77,7 @@ fn a_key_that_was_read_as_absent_is_checked() {
     let mut local = LocalRedis::default();
     local.server.receive(CLIENT, &eval("return redis.call('get', 'stop') or redis.call('set', 'k', 1)"));
     local.server.work().into_iter().for_each(|(number, ask)| local.answer(number, ask));
-    local.write(Op::set("stop", "!").into());
+    _ = local.write(Op::set("stop", "!").into());
     assert_eq!(local.read(), b"$1\r\n!\r\n");
     expect(&mut local, &[("EXISTS k", ":0")]);
 }

@@ -67,7 +67,7 @@ fn a_flush_deletes_the_keys_that_it_began_with() {
     (0..3000).for_each(|key| _ = local.write(Op::set(format!("k{key}"), "v").into()));
     local.server.receive(CLIENT, &request("FLUSHDB"));
     local.server.work().into_iter().for_each(|(number, ask)| local.answer(number, ask));
-    local.write(Op::set("later", "v").into());
+    _ = local.write(Op::set("later", "v").into());
     assert_eq!(local.read(), b"+OK\r\n");
     assert_eq!(local.asked, 4, "a view and three batches");
     expect(&mut local, &[("KEYS *", "*1\r\n$5\r\nlater")]);

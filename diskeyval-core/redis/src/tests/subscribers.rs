@@ -40,7 +40,7 @@ fn only_a_subscriber_that_has_missed_something_is_disconnected() {
     ask_as(&mut local, of_keys, &["SUBSCRIBE __keyevent@0__:del"]);
     // The server does not get its turn while others write more than the journal holds.
     for _ in 0..30 {
-        local.write(Vec::from_iter((0..1000).map(|key| Op::set(format!("k{key}"), "v"))).into());
+        _ = local.write(Vec::from_iter((0..1000).map(|key| Op::set(format!("k{key}"), "v"))).into());
     }
     expect(&mut local, &[("PUBLISH news hello", ":1")]);
     assert!(ask_as(&mut local, of_news, &[]).ends_with("hello\r\n"));

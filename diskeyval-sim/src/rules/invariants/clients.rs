@@ -201,6 +201,7 @@ impl Clients {
             Request::Batch(batch) => self.asked_to_write(Sent::batch(batch)),
             Request::Get { key, read } => Asked::Get(key.clone(), *read),
             Request::ViewWith { read } | Request::Backup { read } => Asked::View(*read),
+            Request::ViewOf { range, read } if *range == KeyRange::all() => Asked::View(*read),
             Request::Scan { scan, read } => Asked::Scan(scan.clone(), *read),
             Request::Watch { range, after, .. } => Asked::Watch(range.clone(), *after),
             _ => Asked::Other,

@@ -5,8 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_proto::internal::{BatchResultExt, OpExt};
 use diskeyval_proto::{
-    Batch, BatchResult, Command, Error, Expect, Expiry, IntoBytes, Op, OpResult, Outcome, Read, Refusal,
-    Request, Versioned,
+    Batch, BatchResult, Command, Doubt, Error, Expect, Expiry, Instant, IntoBytes, Op, OpResult, Outcome,
+    Read, Refusal, Request, Versioned,
 };
 
 use super::{Handle, Pending, answered};
@@ -136,7 +136,11 @@ impl Handle {
 
     /// Returns the value of a key with its revision.
     pub fn get_with(&self, key: impl IntoBytes, read: Read) -> Pending<Option<Versioned>> {
-        self.ask(Request::Get { key: key.into_bytes(), read }, answered!(Read))
+        let request = Request::Get { key: key.into_bytes(), read };
+        match read == Read::Local && !self.is_client() {
+            true => self.ask(request, answered!(Read, explain_loading)),
+            false => self.ask(request, answered!(Read)),
+        }
     }
 
     /// Returns the value of a key, and changes when the key expires, as one operation.
@@ -147,7 +151,21 @@ impl Handle {
     ) -> Result<Option<Versioned>, Error> {
         let (key, expiry) = (key.into_bytes(), expiry.into());
         let end = self.deadline();
-        let mut result = self.batch([Op::expire(key.clone(), expiry), Op::read_back(key.clone())]).await?;
+        let result = self.batch([Op::expire(key.clone(), expiry), Op::read_back(key.clone())]).await?;
+        if !key_found(Ok(result.clone()))? {
+            return Ok(None);
+        }
+        self.value_after_expire(key, expiry, result, end).await.map_err(after_effect)
+    }
+
+    /// Returns the value of a key whose expiry the batch with this result has changed.
+    async fn value_after_expire(
+        &self,
+        key: Bytes,
+        expiry: Expiry,
+        mut result: BatchResult,
+        end: Instant,
+    ) -> Result<Option<Versioned>, Error> {
         loop {
             let (value, revision) = (result.value_mut().take(), result.revision);
             if !matches!(result.results[..], [OpResult::Mismatch { .. }])
@@ -176,6 +194,27 @@ impl Handle {
 
 fn linearizable(key: impl IntoBytes) -> Request {
     Request::Get { key: key.into_bytes(), read: Read::Linearizable }
+}
+
+/// Turns the refusal of a later step into the error of a call that has had an effect.
+pub(in crate::api) fn after_effect(error: Error) -> Error {
+    match error {
+        Error::Refused(why) => Error::Unknown(Doubt::NoResult { why: why.to_string() }),
+        unknown => unknown,
+    }
+}
+
+/// Says why a local read of a node has needed a quorum.
+pub(super) fn explain_loading<T>(result: Result<T, Error>) -> Result<T, Error> {
+    result.map_err(|mut error| {
+        if let Error::Refused(Refusal::NoQuorum { why } | Refusal::NotAdmitted { why }) = &mut error {
+            why.insert_str(
+                0,
+                "the keys of this node are incomplete until it has had a leader, or is recovered; ",
+            );
+        }
+        error
+    })
 }
 
 /// Turns the result into a refusal if a lease could not take a key.

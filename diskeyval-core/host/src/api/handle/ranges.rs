@@ -1,24 +1,36 @@
 //! Scans, watches and backups.
 
 use diskeyval_proto::{
-    BackupStream, Error, IntoBytes, KeyRange, Page, Position, Read, Refusal, Request, Scan, View, Watched,
+    Answer, BackupStream, Error, IntoBytes, KeyRange, Page, Position, Read, Refusal, Request, Scan, View,
+    Watched,
 };
 
+use super::keys::explain_loading;
 use super::{Handle, Pending, Watcher, answered};
 use crate::api::watch::{Watch, WatchState};
 
 impl Handle {
     /// Returns all keys and values as this node has applied them.
     pub fn view(&self) -> Pending<View> {
-        match self.is_client() {
-            true => self.view_with(Read::Local),
-            false => self.ask(Request::View, answered!(View, Ok)),
+        self.view_with(Read::Local)
+    }
+
+    /// Returns all keys and values with the consistency of `read`. A client refuses this: it cannot learn when keys expire.
+    pub fn view_with(&self, read: Read) -> Pending<View> {
+        if self.is_client() {
+            let why = "a client has no view, since it cannot learn when keys expire: use `scan`, `mirror` or `transaction`";
+            let refusal = Refusal::ByNode { why: why.into(), is_temporary: false };
+            return Pending::ready(Answer::Viewed(Err(refusal.into())), answered!(Viewed));
+        }
+        match read {
+            Read::Local => self.ask(Request::ViewWith { read }, answered!(Viewed, explain_loading)),
+            _ => self.ask(Request::ViewWith { read }, answered!(Viewed)),
         }
     }
 
-    /// Returns all keys and values with the consistency of `read`.
-    pub fn view_with(&self, read: Read) -> Pending<View> {
-        self.ask(Request::ViewWith { read }, answered!(Viewed))
+    /// Returns the keys that this node has at once, even if it is still loading them. The view says so.
+    pub(crate) fn view_so_far(&self) -> Pending<View> {
+        self.ask(Request::ViewOf { range: KeyRange::all(), read: Read::Local }, answered!(Viewed))
     }
 
     /// Returns a page of a range.

@@ -1,20 +1,25 @@
 //! How a typed handle writes and compares its values.
 //!
-//! Writes and comparisons are released for types that are only `Serialize`, and reads for types that are only `Deserialize`. So a handle
-//! learns the deserializer with its first read.
+//! Writes take types that are only `Serialize`, and reads types that are only `Deserialize`. So a handle learns the deserializer with its
+//! first read or comparison.
 
+use std::any::type_name;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use diskeyval_proto::{Error, Expect, Expiry, IntoBytes, Op, Read, Versioned};
+use diskeyval_proto::{Error, Expect, Expiry, IntoBytes, Op, Read, Refusal, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::{Decoder, Encoding};
-use crate::api::handle::{Handle, Transaction};
+use crate::api::handle::{Handle, Transaction, after_effect};
 use crate::api::results::Swap;
+
+/// So many copies show whether the encoding of a value varies. Those of a hashed set of two all agree once in 32,768 times, which costs
+/// one needless mismatch.
+const COPIES: usize = 16;
 
 /// The encoding of a typed handle and its clones.
 pub struct Codec<T> {
@@ -39,6 +44,41 @@ impl<T: DeserializeOwned> Codec<T> {
     pub fn reading(&self) -> Encoding {
         self.decoder.get_or_init(|| self.encoding.decoder());
         self.encoding
+    }
+
+    /// Returns the value of a key, and changes when the key expires. A value that is no `T` is refused, and keeps its expiry.
+    pub async fn get_and_expire(
+        &self,
+        handle: &Handle,
+        key: Bytes,
+        expiry: Expiry,
+    ) -> Result<Option<T>, Error> {
+        let (encoding, end) = (self.reading(), handle.deadline());
+        let check = |found: Option<Versioned>| {
+            found.map_or(Ok(()), |found| encoding.decode::<T>(&key, &found).map(drop))
+        };
+        // A condition on the value would cost a quorum for each call, and concurrent calls would conflict. A local read costs none.
+        if check(handle.until(end).get_with(key.clone(), Read::Local).await?).is_err() {
+            check(handle.until(end).get_with(key.clone(), Read::Linearizable).await?)?;
+        }
+        let found = handle.until(end).get_and_expire(key.clone(), expiry).await?;
+        found.map(|found| Ok(encoding.decode(&key, &found).map_err(after_effect)?.value)).transpose()
+    }
+}
+
+impl<T: Serialize + DeserializeOwned> Codec<T> {
+    /// Returns the condition of a [`swap`](Codec::swap) that a key has this value.
+    pub fn expect_in_swap(&self, value: &T) -> Result<Expect, Error> {
+        self.reading();
+        self.encode(value).map(Expect::Value)
+    }
+
+    /// Returns the condition of a batch that a key has this value. A batch compares bytes.
+    pub fn expect_in_batch(&self, value: &T) -> Result<Expect, Error> {
+        self.reading();
+        let expected = self.encode(value)?;
+        self.check_comparable(&expected, |one, other| one == other)?;
+        Ok(Expect::Value(expected))
     }
 }
 
@@ -92,8 +132,17 @@ impl<T: Serialize> Codec<T> {
             };
             // A local read has the write that has just been answered.
             match handle.until(end).get_with(key.clone(), Read::Local).await? {
-                Some(found) if self.reads_as(&found, expected) => condition = Expect::Value(found.value),
+                Some(found) if self.is_same(&self.rewritten(&found.value), expected) => {
+                    condition = Expect::Value(found.value)
+                }
                 found => {
+                    // Another order has the same length.
+                    if found
+                        .as_ref()
+                        .is_some_and(|found| self.rewritten(&found.value).len() == expected.len())
+                    {
+                        self.check_comparable(expected, |one, other| self.is_same(one, other))?;
+                    }
                     let actual = found.map(|found| found.revision);
                     return Ok(Swap::Mismatch { revision: revision.max(actual.unwrap_or(0)), actual });
                 }
@@ -101,11 +150,30 @@ impl<T: Serialize> Codec<T> {
         }
     }
 
-    fn reads_as(&self, found: &Versioned, expected: &[u8]) -> bool {
+    /// Returns a value as it is written once it was read as a `T`, or else as it is.
+    fn rewritten(&self, value: &Bytes) -> Bytes {
+        let stored = Versioned { value: value.clone(), revision: 0 };
         let rewritten =
-            self.decoder.get().and_then(|decode| self.encoding.encode(&decode(b"", found).ok()?).ok());
-        let found = rewritten.as_ref().unwrap_or(&found.value);
-        found == expected || self.encoding == Encoding::Json && is_same_json(found, expected)
+            self.decoder.get().and_then(|decode| self.encoding.encode(&decode(b"", &stored).ok()?).ok());
+        rewritten.unwrap_or(stored.value)
+    }
+
+    fn is_same(&self, one: &[u8], other: &[u8]) -> bool {
+        one == other || self.encoding == Encoding::Json && is_same_json(one, other)
+    }
+
+    /// Refuses a value whose copies differ in their encoding: it would look changed for ever.
+    fn check_comparable(&self, value: &Bytes, is_same: impl Fn(&[u8], &[u8]) -> bool) -> Result<(), Error> {
+        let first = self.rewritten(value);
+        if (1..COPIES).all(|_| is_same(&first, &self.rewritten(value))) {
+            return Ok(());
+        }
+        let why = format!(
+            "equal values of {} have different encodings, so they cannot be compared: use `update` or `Expect::Revision`, or a \
+             `BTreeSet` or `BTreeMap` in place of a hashed one",
+            type_name::<T>()
+        );
+        Err(Refusal::Codec { why }.into())
     }
 }
 

@@ -62,6 +62,10 @@ impl Engine {
             Request::Get { key, read } => self.read(asker, Wanted::Key(key), read, deadline),
             Request::LookUp(keys, read) => self.read(asker, Wanted::Keys(keys), read, deadline),
             Request::View => self.requests.answer(asker, Answer::View(self.local_view())),
+            // It is for positions, and for callers that heed `is_incomplete`.
+            Request::ViewOf { read: Read::Local, .. } => {
+                self.requests.answer(asker, self.read_now(Wanted::View));
+            }
             Request::ViewWith { read } | Request::ViewOf { read, .. } => {
                 self.read(asker, Wanted::View, read, deadline);
             }
@@ -163,9 +167,16 @@ impl Engine {
         }
     }
 
-    /// Answers a local read at once. Any other read waits for a read index.
+    /// Answers a local read at once, unless it could miss a key. Any other read waits for a read index.
     fn read(&mut self, asker: Asker, wanted: Wanted, read: Read, deadline: Instant) {
         match read {
+            Read::Local if self.could_miss_key(&wanted) => {
+                let needing_cluster = Request::ViewWith { read: Read::Linearizable };
+                match self.check_request(&needing_cluster, matches!(asker, Asker::Client(_))) {
+                    Ok(()) => self.requests.read(asker, wanted, false, deadline),
+                    Err(why) => self.requests.answer(asker, wanted.failed(why)),
+                }
+            }
             Read::Local => {
                 let answer = self.read_now(wanted);
                 self.requests.answer(asker, answer);
@@ -174,6 +185,16 @@ impl Engine {
                 self.requests.read(asker, wanted, read == Read::Lease, deadline);
             }
         }
+    }
+
+    /// Returns `true` if a read could take a key for absent that this node has not loaded yet.
+    fn could_miss_key(&self, wanted: &Wanted) -> bool {
+        self.is_loading()
+            && match wanted {
+                Wanted::Key(key) => self.state.kv.get(key).is_none(),
+                Wanted::Page(scan) => scan.view().is_none(),
+                Wanted::Keys(_) | Wanted::View | Wanted::Backup => true,
+            }
     }
 
     /// Returns the result of a read in the present state.

@@ -10,7 +10,7 @@ use crate::io::{Answer, Read, Request};
 use crate::kv::{Keys, View};
 use crate::mutants::mutate;
 use crate::requests::check_part;
-use crate::types::{Error, Index, Instant, Versioned};
+use crate::types::{Error, Index, Instant, Refusal, Versioned};
 
 /// The keys of a node, valid until its next turn.
 #[derive(Clone, Debug)]
@@ -54,17 +54,23 @@ pub struct LocalState {
 }
 
 impl LocalState {
-    /// Returns what the engine would answer, or `None` if the request is no local read.
+    /// Returns what the engine would answer, or a refusal where it would wait, or `None` if the request is no local read.
     pub fn answer(&self, request: &Request) -> Option<Answer> {
         let view = self.refusal.clone().map(|()| &self.view);
+        let complete = || match self.view.usage.is_incomplete {
+            true => Err(Refusal::NoQuorum { why: "an inline callback cannot wait for one".into() }.into()),
+            false => Ok(()),
+        };
         Some(match request {
             Request::View => Answer::View(self.view.clone()),
-            Request::ViewWith { read: Read::Local } | Request::ViewOf { read: Read::Local, .. } => {
-                Answer::Viewed(view.cloned())
+            Request::ViewOf { read: Read::Local, .. } => Answer::Viewed(view.cloned()),
+            Request::ViewWith { read: Read::Local } => {
+                Answer::Viewed(view.and_then(|view| complete().map(|()| view.clone())))
             }
             Request::Get { key, read: Read::Local } => Answer::Read(view.and_then(|view| {
                 check_part("key", key.len(), self.max_key)?;
-                Ok(view.find(key).map(|found| found.to_versioned()))
+                view.find(key)
+                    .map_or_else(|| complete().map(|()| None), |found| Ok(Some(found.to_versioned())))
             })),
             _ => return None,
         })
@@ -96,9 +102,9 @@ impl Engine {
         LocalState { view: self.local_view(), max_key: self.settings.limits.max_key, refusal }
     }
 
-    /// Returns the keys, unless this node is opening or would refuse a read.
+    /// Returns the keys, unless this node is still loading them or would refuse a read.
     pub(crate) fn reader(&self) -> Option<Reader> {
-        if !matches!(self.phase, Phase::Serving) {
+        if !matches!(self.phase, Phase::Serving) || self.is_loading() {
             return None;
         }
         let has_applied_all = self.state.kv.applied() >= self.raft.commit();

@@ -517,7 +517,7 @@ mod tests {
     fn a_batch_that_has_no_effect_changes_no_expiry() {
         let mut machine = founded();
         let ttl = core::time::Duration::from_secs(5);
-        carried_out(&mut machine, 1, [Op::set("a", "1").expires(ttl), Op::set("b", "1").expires(ttl)]);
+        _ = carried_out(&mut machine, 1, [Op::set("a", "1").expires(ttl), Op::set("b", "1").expires(ttl)]);
         let before = machine.expiries().hash();
         let ops = [Op::set("a", "2"), Op::expire("b", Expiry::Never), Op::check("c", Expect::value("x"))];
         let (result, updates) = carried_out(&mut machine, 2, ops);
@@ -593,12 +593,12 @@ mod tests {
         let patch = Patch::new(b"abc+", &[Kept { from: 0, to: 0, len: 3 }]);
         let append = || Op::new("k", Action::Patch(patch.clone(), Expiry::Keep));
         assert_eq!(carried_out(&mut machine, 1, append()).0.results, [OpResult::Mismatch { actual: None }]);
-        carried_out(&mut machine, 2, Op::set("k", "ab"));
+        _ = carried_out(&mut machine, 2, Op::set("k", "ab"));
         assert_eq!(
             carried_out(&mut machine, 3, append()).0.results,
             [OpResult::Mismatch { actual: Some(4) }]
         );
-        carried_out(&mut machine, 4, [Op::set("k", "abc"), append()]);
+        _ = carried_out(&mut machine, 4, [Op::set("k", "abc"), append()]);
         assert_eq!((keys(&machine), machine.level()), (alloc::vec![("k", "abc+", 6)], Level::Three));
     }
 
@@ -691,13 +691,13 @@ mod tests {
         let without = machine.clients().hash();
         let session = of_client(&mut machine, 1, KEY, None, grant(60)).0.revision;
         let number = |seq| Some((session, seq, 1));
-        of_client(&mut machine, 2, KEY, number(1), Op::add("n", 1));
+        _ = of_client(&mut machine, 2, KEY, number(1), Op::add("n", 1));
         let revoke = || Op::lease(LeaseAction::Revoke(LeaseId(session)));
         // It ends the session, and then fails, so the session goes on.
         let failing = [revoke(), Op::check("n", Expect::Absent)];
         assert!(!of_client(&mut machine, 3, KEY, None, failing).0.applied);
         assert_eq!(of_client(&mut machine, 4, KEY, number(1), Op::add("n", 1)).1, 0, "a repetition");
-        of_client(&mut machine, 5, KEY, None, revoke());
+        _ = of_client(&mut machine, 5, KEY, None, revoke());
         assert_eq!(machine.clients().hash(), without);
         assert_eq!(of_client(&mut machine, 6, KEY, number(2), Op::add("n", 1)).0.results, []);
         assert_eq!(machine.clients().hash(), without);

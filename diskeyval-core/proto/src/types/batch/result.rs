@@ -13,6 +13,7 @@ use crate::types::Outcome;
 /// The result of a committed batch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
+#[must_use = "a condition may have failed: check `applied`"]
 pub struct BatchResult {
     /// Log index of the batch. All keys that it has changed have this revision.
     pub revision: u64,

@@ -44,7 +44,7 @@ pub(super) fn called(method: &'static str) {
     let mut all = lock(&CALLED);
     if method.starts_with("Typed::") {
         // Each of these calls makes a typed view.
-        all.insert("Node::typed");
+        all.insert("Node::typed_postcard");
     }
     all.insert(method);
 }
@@ -173,8 +173,8 @@ const OF_OTHERS: &[&str] = &[
     "Node::start_on",
     "Node::with_driver",
     "Node::with_driver_on",
-    "Node::typed",
-    "Client::typed",
+    "Node::typed_postcard",
+    "Client::typed_postcard",
     "Client::connect",
     "AnyStore::open",
     "AnyStore::node",

@@ -102,51 +102,51 @@ macro_rules! api_methods {
         async readiness(&self) -> Result<(), Error>;
         async prometheus(&self) -> Result<String, Error>;
         async typed_set(&self, key: Bytes, value: Parcel) -> Result<Commit, Error>
-            = self.0.typed().set(key, &value), "Typed::set";
+            = self.0.typed_postcard().set(key, &value), "Typed::set";
         async typed_set_with(&self, key: Bytes, value: Parcel, expiry: Expiry) -> Result<Commit, Error>
-            = self.0.typed().set_with(key, &value, expiry), "Typed::set_with";
+            = self.0.typed_postcard().set_with(key, &value, expiry), "Typed::set_with";
         async typed_get(&self, key: Bytes) -> Result<Option<Parcel>, Error>
-            = self.0.typed().get(key), "Typed::get";
+            = self.0.typed_postcard().get(key), "Typed::get";
         async typed_get_with(&self, key: Bytes, read: Read) -> Result<Option<Parcel>, Error>
-            = self.0.typed().get_with(key, read), "Typed::get_with";
+            = self.0.typed_postcard().get_with(key, read), "Typed::get_with";
         async typed_get_versioned(&self, key: Bytes, read: Read) -> Result<Option<Versioned<Parcel>>, Error>
-            = self.0.typed().get_versioned(key, read), "Typed::get_versioned";
+            = self.0.typed_postcard().get_versioned(key, read), "Typed::get_versioned";
         async typed_swap(&self, key: Bytes, expect: Option<Parcel>, value: Parcel) -> Result<Swap, Error>
-            = self.0.typed().compare_and_set(key, expect.as_ref(), &value), "Typed::compare_and_set";
+            = self.0.typed_postcard().compare_and_set(key, expect.as_ref(), &value), "Typed::compare_and_set";
         async typed_swap_with(&self, key: Bytes, expect: Expect, value: Parcel) -> Result<Swap, Error>
-            = self.0.typed().compare_and_set_with(key, expect, &value), "Typed::compare_and_set_with";
+            = self.0.typed_postcard().compare_and_set_with(key, expect, &value), "Typed::compare_and_set_with";
         async typed_compare_and_delete(&self, key: Bytes, expect: Parcel) -> Result<Swap, Error>
-            = self.0.typed().compare_and_delete(key, &expect), "Typed::compare_and_delete";
+            = self.0.typed_postcard().compare_and_delete(key, &expect), "Typed::compare_and_delete";
         async typed_update(&self, key: Bytes, change: ParcelChange) -> Result<Commit, Error>
-            = self.0.typed().update(key, change), "Typed::update";
+            = self.0.typed_postcard().update(key, change), "Typed::update";
         async typed_delete(&self, key: Bytes) -> Result<Deleted, Error>
-            = self.0.typed::<Parcel>().delete(key), "Typed::delete";
+            = self.0.typed_postcard::<Parcel>().delete(key), "Typed::delete";
         async typed_exists(&self, key: Bytes) -> Result<bool, Error>
-            = self.0.typed::<Parcel>().exists(key), "Typed::exists";
+            = self.0.typed_postcard::<Parcel>().exists(key), "Typed::exists";
         async typed_scan(&self, scan: Scan, read: Read) -> Result<TypedPage<Parcel>, Error>
-            = self.0.typed().scan(scan, read), "Typed::scan";
+            = self.0.typed_postcard().scan(scan, read), "Typed::scan";
         async typed_watch(&self, watch: Watch) -> Result<Watcher<TypedUpdate<Parcel>>, Error>
-            = self.0.typed().watch(watch), "Typed::watch";
+            = self.0.typed_postcard().watch(watch), "Typed::watch";
         async typed_watch_prefix(&self, prefix: Bytes) -> Result<Watcher<TypedUpdate<Parcel>>, Error>
-            = self.0.typed().watch_prefix(prefix), "Typed::watch_prefix";
+            = self.0.typed_postcard().watch_prefix(prefix), "Typed::watch_prefix";
         async typed_try_update(&self, key: Bytes, change: TryParcelChange) -> Result<u32, Error>
-            = self.0.typed().try_update(key, change), "Typed::try_update";
+            = self.0.typed_postcard().try_update(key, change), "Typed::try_update";
         async typed_get_and_expire(&self, key: Bytes, expiry: Expiry) -> Result<Option<Parcel>, Error>
-            = self.0.typed().get_and_expire(key, expiry), "Typed::get_and_expire";
+            = self.0.typed_postcard().get_and_expire(key, expiry), "Typed::get_and_expire";
         async typed_get_in(&self, key: Bytes) -> Result<Option<Parcel>, Error>
-            = self.0.transaction(|tx| self.0.typed().get_in(tx, key.clone())), "Typed::get_in";
+            = self.0.transaction(|tx| self.0.typed_postcard().get_in(tx, key.clone())), "Typed::get_in";
         async typed_set_in(&self, key: Bytes, value: Parcel) -> Result<(), Error>
-            = self.0.transaction(|tx| self.0.typed().set_in(tx, key.clone(), &value)), "Typed::set_in";
+            = self.0.transaction(|tx| self.0.typed_postcard().set_in(tx, key.clone(), &value)), "Typed::set_in";
         async typed_set_in_with(&self, key: Bytes, value: Parcel, expiry: Expiry) -> Result<(), Error>
-            = self.0.transaction(|tx| self.0.typed().set_in_with(tx, key.clone(), &value, expiry)), "Typed::set_in_with";
+            = self.0.transaction(|tx| self.0.typed_postcard().set_in_with(tx, key.clone(), &value, expiry)), "Typed::set_in_with";
         async typed_with_expiry(&self, key: Bytes, value: Parcel, expiry: Expiry) -> Result<Commit, Error>
-            = self.0.typed().with_expiry(expiry).set(key, &value), "Typed::with_expiry";
+            = self.0.typed_postcard().with_expiry(expiry).set(key, &value), "Typed::with_expiry";
         async typed_mirror(&self, prefix: Bytes) -> Result<Mirror<Parcel>, Error>
-            = self.0.typed().mirror(prefix), "Typed::mirror";
+            = self.0.typed_postcard().mirror(prefix), "Typed::mirror";
         fn typed_set_op(&self, key: Bytes, value: Parcel) -> Result<Op, Error>
-            = self.0.typed().set_op(key, &value), "Typed::set_op";
+            = self.0.typed_postcard().set_op(key, &value), "Typed::set_op";
         fn typed_expect_value(&self, value: Parcel) -> Result<Expect, Error>
-            = self.0.typed().expect_value(&value), "Typed::expect_value";
+            = self.0.typed_postcard().expect_value(&value), "Typed::expect_value";
         async wait_serving(&self, timeout: Duration) -> Result<(), Error>;
         async reload_tls(&self, tls: Tls) -> Result<(), RenewalError>
             = self.0.reload_tls(&tls.cert, &tls.key, &tls.ca);

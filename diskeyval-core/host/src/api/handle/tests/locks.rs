@@ -82,7 +82,7 @@ fn mix_releases(is_leader_earlier: bool) {
         (0..40).map(|_| world.run_alone(earlier.lease(TTL)).expect("granted")).collect();
     let enter = |world: &mut World, lease: Lease| {
         let place = LockPlace::new(b"l", lease.id());
-        world.run_alone(earlier.batch(place.enter(earlier.id(), false))).expect("entered");
+        _ = world.run_alone(earlier.batch(place.enter(earlier.id(), false))).expect("entered");
         Queued::Earlier(lease, place)
     };
     let mut queue = VecDeque::new();
@@ -101,7 +101,7 @@ fn mix_releases(is_leader_earlier: bool) {
     }
     while !queue.is_empty() {
         world.settle();
-        let view = world.run_alone(earlier.view_with(Read::Local)).expect("read");
+        let view = world.run_alone(earlier.view_so_far()).expect("read");
         let holds = |queued: &Queued| match queued {
             Queued::Earlier(_, place) => matches!(place.look(&view), Ok(QueuePosition::Holds(_))),
             Queued::Present(waiter) => waiter.borrow().as_ref().is_some_and(Result::is_ok),
@@ -138,7 +138,7 @@ fn a_lock_is_lost_with_any_change_of_its_key() {
                 let (lease, _) = lock.into_parts();
                 let watching = world.spawn(async move { (lease.wait_lost(TTL).await, lease) });
                 world.settle();
-                world.run(other.batch(change(key))).expect("written");
+                _ = world.run(other.batch(change(key))).expect("written");
                 let (is_lost, lease) = watching.take().expect("the holder was woken");
                 assert!(is_lost && lease.is_lost() && lease.remaining().is_zero());
                 let next = world.run_alone(other.try_lock(name, TTL)).expect("no error");

@@ -71,7 +71,7 @@ pub(super) fn outside(fixture: &Fixture<'_>) {
     assert!(client.expire("b", Expiry::Never).expect("written"));
     assert!(client.get_and_expire("b", Expiry::Never).expect("written").is_some());
     assert!(client.delete("b").expect("written").found);
-    called("Client::typed");
+    called("Client::typed_postcard");
     client.typed_set("typed", Parcel::default()).expect("written");
     assert!(matches!(client.submit(set("c", "1")).wait(), Ok(Outcome::Set { .. })));
     assert!(client.submit_batch(Batch::from(Op::add("n", 1))).wait().expect("written").applied);
@@ -83,9 +83,11 @@ pub(super) fn outside(fixture: &Fixture<'_>) {
     assert_eq!((next.pairs.len(), next.revision), (2, page.revision));
     assert_eq!(client.count(KeyRange::prefix("c")).expect("read"), 1);
     client.wait_serving(AGES).expect("a node serves it");
-    let view = client.view_with(Read::Linearizable).expect("read");
-    assert_eq!((view.len(), view.get(b"c").is_some()), (client.len().expect("read"), true));
-    assert!(!client.is_empty().expect("read") && client.view().expect("read").len() <= view.len());
+    let view = cluster.nodes[0].view_with(Read::Linearizable).expect("read");
+    assert_eq!((client.len(), client.is_empty()), (Ok(view.len()), Ok(false)));
+    assert!(
+        matches!(refused(client.view().map(drop)), Refusal::ByNode { why, .. } if why.contains("`scan`"))
+    );
 
     let mut watcher = client.watch(KeyRange::one("a")).expect("watched");
     let mut present = client.watch_prefix("a").expect("watched");
@@ -106,7 +108,7 @@ pub(super) fn outside(fixture: &Fixture<'_>) {
     until("it sees the new value", || is_update(present.next()));
     assert!(!lease.is_lost() && !lock.is_lost() && !leads.is_lost());
     let queue = client.scan(KeyRange::prefix("lock/6/leader/"), Read::Linearizable).expect("read");
-    cluster.nodes[1].batch(Op::delete(queue.pairs[0].0.clone())).expect("written");
+    _ = cluster.nodes[1].batch(Op::delete(queue.pairs[0].0.clone())).expect("written");
     assert!(leads.wait_lost(AGES), "the next node reports the deletion of its key");
     assert_eq!(refused(leads.unlock()), Refusal::LeaseEnded);
     lock.unlock().expect("unlocked");

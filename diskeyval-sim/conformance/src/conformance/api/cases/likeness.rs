@@ -62,7 +62,7 @@ const DIFFERENCES: &[Difference] = &[
         "The function runs again for each round trip that fetches keys",
     ),
     Difference(
-        &[Method::view, Method::view_with, Method::len, Method::is_empty],
+        &[Method::len, Method::is_empty],
         Who::WithPrefix,
         "ByNode",
         "A client with a prefix is refused, since these read all keys. Use `scan`, `count` or `mirror`",
@@ -70,8 +70,8 @@ const DIFFERENCES: &[Difference] = &[
     Difference(
         &[Method::view, Method::view_with],
         Who::AllClients,
-        "true, without a TTL",
-        "Downloads all keys, without their TTLs",
+        "ByNode",
+        "Refused, since a client cannot learn when keys expire. Use `scan`, `mirror` or `transaction`",
     ),
     Difference(&[Method::status], Who::AllClients, "of another", "Returns the status of the client's node"),
     Difference(

@@ -38,7 +38,7 @@ pub(super) fn transactions(fixture: &Fixture<'_>) {
     let transactions: [&dyn Fn(Body) -> Result<usize, Error>; 2] =
         [&|body| node.transaction(body), &|body| client.transaction(body)];
     for transaction in transactions {
-        node.batch([Op::set("from", "abc"), Op::delete("to")]).expect("committed");
+        _ = node.batch([Op::set("from", "abc"), Op::delete("to")]).expect("committed");
         let (other, mut is_disturbed) = (cluster.node(2usize), false);
         let moved = transaction(body(move |tx| {
             let (from, to) = (tx.get("from")?.expect("present"), tx.get("to")?);
