@@ -36,7 +36,9 @@ const PRICE: i64 = 50;
 
 #[tokio::main]
 async fn main() -> Result<(), AnyError> {
-    let _log = log::start();
+    // A node logs within its turns, so a plain `stderr` would stop it while nobody reads the pipe.
+    let (log, _flush) = tracing_appender::non_blocking(std::io::stderr());
+    tracing_subscriber::fmt().with_writer(log).init();
     let address = std::env::var("HTTP").unwrap_or_else(|_| "127.0.0.1:3000".into());
     let listener = TcpListener::bind(&address).await?;
     let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
@@ -184,56 +186,6 @@ impl From<Error> for Failure {
 impl IntoResponse for Failure {
     fn into_response(self) -> Response {
         (self.0, self.1).into_response()
-    }
-}
-
-/// A log that never blocks. A node logs within its turns, so a plain `stderr` stops the node while nobody reads the pipe.
-mod log {
-    use std::io::{self, Write};
-    use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-    use std::sync::mpsc::{self, Receiver, SyncSender};
-    use std::time::Duration;
-
-    static DROPPED: AtomicU64 = AtomicU64::new(0);
-
-    #[derive(Clone)]
-    struct Queue(SyncSender<Option<Vec<u8>>>);
-
-    /// Waits a moment for the last lines when it is dropped.
-    pub(super) struct Guard(Queue, Receiver<()>);
-
-    pub(super) fn start() -> Guard {
-        let ((sender, lines), (done, is_done)) = (mpsc::sync_channel(1024), mpsc::channel());
-        let (queue, guard) = (Queue(sender.clone()), Guard(Queue(sender), is_done));
-        std::thread::spawn(move || {
-            while let Ok(Some(mut line)) = lines.recv() {
-                if let count @ 1.. = DROPPED.swap(0, Relaxed) {
-                    line.extend(format!("{count} lines of this log were dropped\n").bytes());
-                }
-                let _ = io::stderr().write_all(&line);
-            }
-            drop(done);
-        });
-        tracing_subscriber::fmt().with_writer(move || queue.clone()).init();
-        guard
-    }
-
-    impl Write for Queue {
-        fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-            DROPPED.fetch_add(self.0.try_send(Some(line.to_vec())).is_err().into(), Relaxed);
-            Ok(line.len())
-        }
-
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-
-    impl Drop for Guard {
-        fn drop(&mut self) {
-            let _ = self.0.0.try_send(None);
-            let _ = self.1.recv_timeout(Duration::from_secs(1));
-        }
     }
 }
 

@@ -18,6 +18,7 @@ mod examples;
 mod exports;
 mod functions;
 mod guarantees;
+mod guest;
 mod holders;
 mod import_between;
 mod init;

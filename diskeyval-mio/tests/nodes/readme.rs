@@ -1,8 +1,12 @@
 //! The program of the README, as real processes with the variables of the README.
 
 use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader, Write};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::ExitStatusExt;
-use std::process::{self, Command};
+use std::process::{self, Command, Stdio};
+use std::sync::mpsc;
 use std::{env, fs, thread};
 
 use rustix::process::Signal;
@@ -26,6 +30,9 @@ type Variables = BTreeMap<String, String>;
 /// Returns the variables of the README's line with this command. In the process of the program, runs that and does not return.
 fn variables_before(command: &str) -> Variables {
     if env::var_os(IS_THE_PROGRAM).is_some() {
+        // A write above the limit for the size of files then fails, and does not kill the process.
+        signal_hook::flag::register(signal_hook::consts::SIGXFSZ, std::sync::Arc::default())
+            .expect("a handler");
         program::run();
         process::exit(0);
     }
@@ -41,9 +48,14 @@ fn variables_before(command: &str) -> Variables {
 }
 
 fn start(variables: &Variables, working_dir: &Scratch) -> common::Node {
+    common::Node::of(&mut command(variables, working_dir))
+}
+
+fn command(variables: &Variables, working_dir: &Scratch) -> Command {
     let mut command = Command::new(env::current_exe().expect("this program"));
     command.args(["--exact", thread::current().name().expect("the test"), "--nocapture"]);
-    common::Node::of(command.env(IS_THE_PROGRAM, "").envs(variables).current_dir(working_dir.path()))
+    command.env(IS_THE_PROGRAM, "").envs(variables).current_dir(working_dir.path());
+    command
 }
 
 /// Returns the token in a line of the program, if its write was applied.
@@ -100,6 +112,84 @@ fn alone_it_keeps_its_counter_and_shows_warnings() {
         last = token;
         end(&mut program, Signal::INT);
     }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn it_fails_after_a_disk_error_and_not_after_a_shutdown() {
+    use rustix::process::{Resource, Rlimit, prlimit};
+    let (variables, working_dir) = (variables_before("cargo run"), Scratch::new());
+    let mut program = start(&variables, &working_dir);
+    next_write([&program].into_iter());
+    // The program may exit before `ctl` has its answer.
+    run(&["ctl", "--data", &working_dir.file("data"), "shutdown"]);
+    assert_eq!(program.ended().code(), Some(0));
+
+    let mut program = start(&variables, &working_dir);
+    next_write([&program].into_iter());
+    prlimit(Some(program.pid()), Resource::Fsize, Rlimit { current: Some(0), maximum: Some(0) })
+        .expect("a limit");
+    program.error_with("the program ends without an error: Refused(Halted(Storage(Failed");
+    assert!(!program.ended().success());
+}
+
+#[test]
+fn it_works_on_while_its_log_fails_or_blocks() {
+    let variables = variables_before("cargo run");
+    for has_reader in [false, true] {
+        let (reader, mut log) = UnixStream::pair().expect("sockets");
+        log.set_nonblocking(true).expect("an option");
+        while log.write(b"\n").is_ok() {}
+        log.set_nonblocking(false).expect("an option");
+        let (_reader, working_dir) = (has_reader.then_some(reader), Scratch::new());
+        let mut command = command(&variables, &working_dir);
+        let mut program = command.stdout(Stdio::piped()).stderr(OwnedFd::from(log)).spawn().expect("it runs");
+        let mut lines = BufReader::new(program.stdout.take().expect("piped")).lines().map_while(Result::ok);
+        let (found, has_written) = mpsc::channel();
+        // The node has logged its election by then.
+        thread::spawn(move || found.send(lines.any(|line| token_in(&line).is_some())));
+        let has_written = has_written.recv_timeout(common::PATIENCE);
+        program.kill().and_then(|()| program.wait()).expect("it ends");
+        assert_eq!(has_written, Ok(true));
+    }
+}
+
+#[test]
+fn its_client_gets_in_by_a_certificate_of_its_own() {
+    let readme = include_str!("../../../README.md");
+    let (dir, [port]) = (Scratch::new(), ports());
+    let typed = |start: &str, end: char| {
+        let line = &readme[readme.find(start).expect(start)..];
+        let mut command = common::diskeyval();
+        command.args(line[..line.find(end).expect("an end")].split(' ').skip(1)).current_dir(dir.path());
+        command
+    };
+    fs::write(dir.file("secret"), secret()).expect("written");
+    assert!(typed("diskeyval certs --dir", '`').output().expect("it runs").status.success());
+    let mut node = common::diskeyval();
+    let address = format!("127.0.0.1:{port}");
+    node.args([
+        "node",
+        "--id",
+        "n1",
+        "--listen",
+        &address,
+        "--secret-file",
+        "secret",
+        "--allow-client",
+        "web",
+    ]);
+    let _node = common::Node::of(node.current_dir(dir.path()));
+
+    let (_, client) = readme.split_once("ClientConfig::new(\"web\")").expect("a client");
+    let (client, _) = client.split_once("```").expect("its end");
+    assert!(!client.contains("secret"), "{client}");
+    let files: Vec<_> =
+        client.split('"').filter(|text| text.ends_with(".pem")).map(|name| dir.file(name)).collect();
+    let config = diskeyval_mio::ClientConfig::new("web").and_then(|config| config.node("127.0.0.1", port));
+    let config = config.expect("valid").tls_files(&files[0], &files[1], &files[2]);
+    let client = diskeyval_mio::Client::connect(config).expect("usable files");
+    client.with_timeout(common::PATIENCE).set("greeting", "hello").expect("it is let in");
 }
 
 #[test]

@@ -15,11 +15,12 @@ use diskeyval_smol::{Config, Node};
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    tracing_subscriber::fmt().with_ansi(false).with_writer(std::io::stderr).init();
+    let (log, _flush) = tracing_appender::non_blocking(std::io::stderr());
+    tracing_subscriber::fmt().with_ansi(false).with_writer(log).init();
     let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
     let _signals = node.end_on_signals()?;
     node.wait_serving(Duration::MAX).await?; // a new cluster waits for `init`
     println!("serving, with {} invoices so far", node.counter("last").await?);
     job::run(&node, |number| println!("issued invoice {number}")).await?;
-    Ok(())
+    Ok(node.ended().await?)
 }

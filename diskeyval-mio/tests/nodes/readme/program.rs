@@ -3,7 +3,8 @@ use std::time::Duration;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    tracing_subscriber::fmt().with_writer(std::io::stderr).init(); // shows the warnings of the node
+    let (log, _flush) = tracing_appender::non_blocking(std::io::stderr()); // a full or blocked log must not stop the node
+    tracing_subscriber::fmt().with_writer(log).init(); // shows the warnings of the node
     let node = Node::start(Config::from_env()?.persist_by_default("data")).await?;
     let _signals = node.end_on_signals()?; // at SIGTERM, ends both loops and hands its role over
     node.wait_serving(Duration::MAX).await?; // a new cluster waits for `init`
@@ -15,5 +16,5 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
             println!("token {}: {:?}", lock.token(), sent.map(|sent| sent.applied));
         }
     }
-    Ok(())
+    Ok(node.ended().await?) // after a disk error, the program fails, and its platform restarts it
 }
