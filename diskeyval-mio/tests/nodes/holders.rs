@@ -1,5 +1,6 @@
 //! A lock of a program ends by its holder, however its node, its client or its process ends. Each test runs with both adapters.
 
+use std::io::{self, Write};
 use std::process::{self, Command};
 use std::time::Duration;
 use std::{env, thread};
@@ -43,9 +44,13 @@ fn program(name: &str, config: &Config) -> common::Node {
     common::Node::of(command.env(CONFIG, serde_json::to_string(config).expect("JSON")))
 }
 
+fn say_that_it_has_worked() {
+    writeln!(io::stderr(), "has worked").expect("the test reads");
+}
+
 /// Ends the process without running anything further, as an exit does on some systems.
 fn vanish() {
-    eprintln!("has worked");
+    say_that_it_has_worked();
     kill_process(getpid(), Signal::KILL).expect("it may");
 }
 
@@ -184,7 +189,7 @@ macro_rules! tests {
                             drop((held, client));
                         }
                         "keeps its client" => {
-                            eprintln!("has worked");
+                            say_that_it_has_worked();
                             drop(held);
                             process::exit(0);
                         }
