@@ -176,6 +176,7 @@ fn its_client_gets_in_by_a_certificate_of_its_own() {
         &address,
         "--secret-file",
         "secret",
+        "--temporary",
         "--allow-client",
         "web",
     ]);
