@@ -44,10 +44,8 @@ fn a_node_whose_stdin_cannot_be_read_goes_on() {
         command.args(["node", "--id", "solo", "--listen", "127.0.0.1:0"]);
         command.args(["--certs", dir.path(), "--data", data, "--bootstrap"]);
         let mut node = Node::of(&mut command);
-        node.error("ready 127.0.0.1:");
-        if stdin == "</" {
-            node.error_with("no more commands are taken");
-        }
+        // After a slow start, the warning comes before the line `ready`.
+        node.error_with(if stdin == "</" { "no more commands are taken" } else { "ready 127.0.0.1:" });
         let ctl = |command: &[&str]| text(&run(["ctl", "--data", data].iter().chain(command)).stdout);
         until("a write is committed", || ctl(&["set", "k", "v"]).starts_with("ok "));
         assert_eq!(ctl(&["quit"]), "bye\n");
