@@ -35,7 +35,8 @@ impl Node {
     /// since the date of the backup counts ([`Backup::as_of`]).
     ///
     /// The call waits as [`init`](Node::init) does, and for 10 s at least, in which the other replicas learn of it. This replica is
-    /// the only voter at first. The call returns once the others vote, or at its time limit if they still copy the keys.
+    /// the only voter at first. The call succeeds once the others vote. If they do not within its time limit, it ends as
+    /// `Unknown`, and the copies go on.
     ///
     /// # Errors
     /// As [`init`](Node::init). It is also refused if there is a cluster, or if another replica starts one from a backup.

@@ -42,11 +42,28 @@ impl Handle {
         let recovery = self.withdrawn_on_drop(handle.ask(request, answered!(Recovered))).await?;
         warn_if_ahead(&recovery, date);
         self.wait_for_new_cluster(end).await?;
-        // At first only this replica has the keys. If the time is over, the cluster serves nevertheless, and the copies go on.
-        while self.now() < end && self.status().await.is_ok_and(|status| lacks_voters(&status)) {
-            self.sleep(VOTERS_POLL_INTERVAL).await;
+        self.wait_for_voters(end).await.map(|()| recovery)
+    }
+
+    /// At first only this replica has the keys. Until the others vote, the loss of its volume would lose acknowledged writes.
+    async fn wait_for_voters(&self, end: Instant) -> Result<(), Error> {
+        loop {
+            let why = match self.status().await {
+                Ok(status) => match too_few_voters(&status) {
+                    None => return Ok(()),
+                    Some(_) if self.now() < end => {
+                        self.sleep(VOTERS_POLL_INTERVAL).await;
+                        continue;
+                    }
+                    Some((voters, wanted)) => format!("only {voters} of {wanted} voters have the keys"),
+                },
+                Err(error) => format!("this node cannot tell how many voters have the keys ({error})"),
+            };
+            let why = format!(
+                "the cluster has started from the backup, but {why}: keep this volume, and wait until `health` says `healthy`"
+            );
+            return Err(Error::Unknown(Doubt::Deadline { why }));
         }
-        Ok(recovery)
     }
 
     async fn withdrawn_on_drop<T>(&self, answer: Pending<T>) -> Result<T, Error> {
@@ -65,7 +82,8 @@ impl Handle {
     }
 }
 
-fn lacks_voters(status: &Status) -> bool {
+/// Returns the number of voters, and how many there should be, if that is more.
+fn too_few_voters(status: &Status) -> Option<(usize, usize)> {
     let voters = status.members.iter().filter(|member| member.part == Part::Voter).count();
-    status.discovery.as_ref().is_some_and(|discovery| voters < discovery.voters)
+    Some((voters, status.discovery.as_ref()?.voters)).filter(|(voters, wanted)| voters < wanted)
 }
