@@ -357,6 +357,7 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             | ExtraSetting::Drain { .. }
             | ExtraSetting::Grace { .. }
             | ExtraSetting::Init { .. }
+            | ExtraSetting::HungDisk { .. }
             | ExtraSetting::Crowd { .. } => {}
         }
     }

@@ -8,6 +8,7 @@ use diskeyval_core::{Answer, Command, Op, Part, Read, Request, RoleName};
 use super::{Checked, MS, Platform, SECOND};
 use crate::rules::conduct::longest_wait;
 use crate::scenario::run::MOST_TERMS;
+use crate::schedule::plan::extra::ExtraSetting;
 use crate::schedule::steps::{MAX_MEMBERS, VOTERS};
 use crate::trace::observe::Violation;
 use crate::workload::program::BUDGET;
@@ -92,9 +93,10 @@ impl Platform<'_, '_> {
         let voters = self.in_role(Part::Voter);
         let victim = if self.choices.chance(1, 2) { leader } else { *self.choices.pick(&voters) };
         let mut loss = *self.choices.pick(&[Loss::Crash, Loss::Silence, Loss::Cut, Loss::Stop]);
-        // This is drawn apart, so that it shifts no other choice.
-        if !self.world.setting.memory && self.world.setting.noise.is_multiple_of(4) {
-            loss = Loss::Disk { is_busy: self.world.setting.noise.is_multiple_of(8) };
+        for setting in self.world.variants.extras.iter().filter(|_| !self.world.setting.memory) {
+            if let ExtraSetting::HungDisk { busy } = *setting {
+                loss = Loss::Disk { is_busy: busy };
+            }
         }
         let others: Vec<usize> =
             self.shuffled(all.to_vec()).into_iter().filter(|one| *one != victim).collect();

@@ -64,6 +64,9 @@ pub(super) fn draw(choices: &mut Choices<'_>, wishes: &Wishes) -> Plan {
         }
         _ => {}
     }
+    if scenario == Failover && choices.chance(1, 4) {
+        settings.push(ExtraSetting::HungDisk { busy: choices.chance(1, 2) });
+    }
     Plan { setting, deeds: settings.into_iter().map(ExtraSetting::deed).collect() }
 }
 

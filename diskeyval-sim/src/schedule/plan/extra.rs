@@ -143,6 +143,8 @@ kinds! {
         Grace = "grace" { handover: u32 [10..=600], stated: u32 [0..=3_600], real: u32 [0..=3_600] },
         /// In the scenarios `pressure`, `failover` and `orderly-restart`, so many remote `clients` use one node.
         Crowd = "crowd" { clients: u32 [1..=500] },
+        /// In the scenario `failover`, the disk of the lost node hangs. If it is `busy`, more than a window is written meanwhile.
+        HungDisk = "hung-disk" { busy: bool },
         /// The nodes lack the option `bootstrap`, so an operator calls `init`. Then all volumes are lost. With `backups`, some calls
         /// at replicas have a backup, for which there are no reference models: only the rules of conduct and progress are checked.
         Init = "init" { backups: bool },
