@@ -1,7 +1,7 @@
 //! The table of costs: what callers meet during one ordinary event.
 //!
 //! The rules have bounds, so the store can get much worse below them unseen. This table is checked in, and shows such a change. Each
-//! row is a schedule, which the [callers](crate::workload::callers) live through.
+//! row is a schedule, which the programs of `workload/callers.rs` live through.
 
 use core::fmt::{self, Write};
 use core::ops::Range;
