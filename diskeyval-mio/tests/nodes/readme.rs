@@ -119,11 +119,14 @@ fn alone_it_keeps_its_counter_and_shows_warnings() {
 fn it_fails_after_a_disk_error_and_not_after_a_shutdown() {
     use rustix::process::{Resource, Rlimit, prlimit};
     let (variables, working_dir) = (variables_before("cargo run"), Scratch::new());
-    let mut program = start(&variables, &working_dir);
-    next_write([&program].into_iter());
-    // The program may exit before `ctl` has its answer.
-    run(&["ctl", "--data", &working_dir.file("data"), "shutdown"]);
-    assert_eq!(program.ended().code(), Some(0));
+    // The exit of the program races with the answer to `ctl`.
+    for _ in 0..10 {
+        let mut program = start(&variables, &working_dir);
+        next_write([&program].into_iter());
+        let output = run(&["ctl", "--data", &working_dir.file("data"), "shutdown"]);
+        assert!(output.status.success(), "{}", text(&output.stderr));
+        assert_eq!(program.ended().code(), Some(0));
+    }
 
     let mut program = start(&variables, &working_dir);
     next_write([&program].into_iter());

@@ -9,7 +9,7 @@ use crate::ports::monitor::Monitor;
 use crate::ports::redis::RedisPort;
 
 /// The control socket, the monitor and the Redis port of a node, as far as they are configured. Each has threads of its own. Dropping
-/// this closes them without waiting.
+/// this closes them, and waits only for the answers to commands in progress, for a second at most.
 #[derive(Debug, Default)]
 pub struct Ports {
     pub(super) control: Option<Control>,

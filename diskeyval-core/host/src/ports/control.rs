@@ -130,21 +130,18 @@ impl Control {
     /// Closes the socket, and waits for a short time until the commands in progress are answered. Call this
     /// when the node has ended.
     pub fn close(&self) {
-        self.stop();
-        self.connections.wait_idle(CLOSE_TIMEOUT);
-    }
-
-    fn stop(&self) {
         self.socket.remove();
         // This fails if it was done before.
         let _ = self.stop.shutdown(Shutdown::Both);
         self.connections.close();
+        self.connections.wait_idle(CLOSE_TIMEOUT);
     }
 }
 
 impl Drop for Control {
     fn drop(&mut self) {
-        self.stop();
+        // A program whose node was ended by `shutdown` is about to exit, and the caller has no answer yet.
+        self.close();
     }
 }
 
