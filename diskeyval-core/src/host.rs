@@ -1,16 +1,12 @@
-//! What adapters share of the operating system. Programs that embed a node need none of this: their adapter re-exports the types that
-//! its calls take and return.
-//!
-//! **A new adapter begins with [`adapter`]**, which gives it a whole node. The other items are its parts:
+//! A node for any runtime. Programs that embed a node need none of this: their adapter re-exports the types that its calls take and
+//! return.
 //!
 //! | Task | Items |
 //! |---|---|
-//! | Offer calls to programs | [`Handle`], with your [`Runtime`]; [`Pending`], [`Lease`], [`Lock`], [`Watcher`], [`Mirror`], [`SignalGuard`], [`wait`] |
+//! | Run a node or client | [`adapter`], with your [`Runtime`] |
 //! | Use sockets | [`bind`], [`send`] |
-//! | Drive an engine without [`adapter`] | [`prepare`], [`Recorders`], [`Link`], [`Turns`] with your [`Adapter`], [`DiskWorker`], [`Renewal`], [`RedisPort`], [`Monitor`], [`Control`] |
-//!
-//! An adapter that is built from the last row gets discovery, the size of its volume and signals. It keeps its own policy for floods,
-//! and gets no later duty that concerns connections.
+//! | Offer calls to programs | [`Handle`], and what it returns, such as [`Pending`], [`Lock`] and [`Watcher`] |
+//! | Wait for a call | [`wait`], [`within`] |
 
 /// A whole node or client for any runtime. **The host decides; an adapter owns sockets, TLS sessions and the way to wait.**
 ///
@@ -28,44 +24,17 @@ pub use diskeyval_host::{
     WatchEvent, openmetrics, raise_file_limit, read_backup, restore, restore_named, save_backup,
 };
 
-// What an adapter is made of.
+// The handle, and what its calls return.
 pub use diskeyval_host::{
-    Adapter, Answered, Backlog, Blocking, Campaign, Clock, Control, Directory, DiskBackend, DiskReport,
-    DiskWorker, Encoding, Files, Handle, HolderWatcher, Inbox, Lease, Link, Lock, Loopback, Mirror, Monitor,
-    NodeInfo, NodeState, Observe, Pending, PreparedClient, PreparedNode, Promise, Published, Recorders,
-    RedisPort, Renewal, Requester, Runtime, ServeRedis, SignalGuard, Sleep, StopReason, Subscribers,
-    Subscription, TimeSource, Turns, Watcher, bind, dial_error, prepare, prepare_client, resolve, send, wait,
-    within,
+    Campaign, Encoding, Handle, HolderWatcher, Lease, Lock, Mirror, Pending, SignalGuard, Subscription,
+    Watcher,
 };
 
-#[cfg(unix)]
-#[doc(hidden)]
-pub use diskeyval_host::connect;
+// What an adapter needs beside its driver.
+pub use diskeyval_host::{Blocking, Runtime, Sleep, StopReason, bind, send, wait, within};
 
 #[cfg(feature = "dev-certs")]
-pub use diskeyval_host::{ClusterError, certs, dev_cluster};
-
-// Released names that are of no use outside this project, or that have a plainer name by now. Nothing is added here: the adapters of
-// this project depend on `diskeyval-host`.
-#[doc(hidden)]
-pub use diskeyval_host::{
-    AcceptErrors as Jammed, Admission as Waiting, ConnectionKind as Visitor, DiskBackend as Perform,
-    DiskWorker as Worker, Driven, EventLog as Journal, ExpiryWarnings as Expiries, FlightHandle as Flight,
-    InboundConnections as Visitors, InboxMessage as Ask, LockPlace, NodeInfo as About, NodeState as News,
-    PendingRecordings as Unwritten, PreparedClient as ClientGround, PreparedNode as Ground,
-    QueuePosition as Turn, ReadAnswer, StopReason as End, Tickets, WatchState as Feed,
-    check_file_limit as leaves_enough, client_name, completes_with as belongs_to, decode, decode_found,
-    describe_disk_op as verb, describe_lookalike as look_alike, encode, io_error_text as in_words,
-    panic_message as text_of, read_pem, read_text, save_chunks, wake_task as wake,
-};
-
-#[cfg(feature = "dev-certs")]
-#[doc(hidden)]
-pub use diskeyval_host::leader_among;
-
-#[cfg(feature = "inspect")]
-#[doc(hidden)]
-pub use diskeyval_host::{LocalRedis, SimulatedRedis};
+pub use diskeyval_host::{ClusterError, certs};
 
 /// The commands of operators, which the control socket and the prompt take: one line in, one line out.
 pub mod command {

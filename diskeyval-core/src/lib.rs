@@ -12,11 +12,7 @@
 #![cfg_attr(feature = "tls", doc = " | TLS (feature `tls`) | [`tls`] |")]
 #![cfg_attr(
     feature = "host",
-    doc = " | Finished parts of an adapter (feature `host`) | [`host`], [`record`] |"
-)]
-#![cfg_attr(
-    feature = "inspect",
-    doc = " | Simulate and test (feature `inspect`) | [`testkit`], [`inspect`] |"
+    doc = " | A whole node for an adapter (feature `host`) | [`host`], [`record`] |"
 )]
 //!
 //! The other types are the keys, results and errors that programs see. The front page of each adapter groups them.
@@ -27,8 +23,6 @@
 #[cfg(feature = "host")]
 pub mod host;
 
-#[cfg(feature = "mutants")]
-pub use diskeyval_proto::mutants;
 #[cfg(feature = "host")]
 pub use diskeyval_proto::record;
 #[cfg(feature = "tls")]
@@ -45,7 +39,3 @@ pub use diskeyval_proto::{
     Scan, Secret, Seed, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Turn,
     Update, Versioned, View, Watched, explain, identity, storage,
 };
-#[doc(hidden)]
-pub use diskeyval_proto::{Record, gate, text};
-#[cfg(feature = "inspect")]
-pub use diskeyval_proto::{inspect, testkit};

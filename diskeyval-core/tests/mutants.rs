@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use diskeyval_core::mutants::{ALL, Mutant, arm, hits};
 use diskeyval_core::{Change, Command, Config, Effect, Engine, Event, Input, Instant, Request, Seed, Ticket};
+use diskeyval_proto::mutants::{ALL, Mutant, arm, hits};
 
 /// Returns the changes that a single-node cluster reports when a key is set and deleted.
 fn changes() -> Vec<Change> {

@@ -10,8 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_core::Fault;
+use diskeyval_core::host::StopReason;
 use diskeyval_core::host::adapter::Driver;
-use diskeyval_core::host::{Link, StopReason};
+use diskeyval_host::Link;
 use diskeyval_host::adapter::hooks::abandon;
 use diskeyval_host::log_guarded;
 use mio::Waker;

@@ -11,10 +11,11 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use diskeyval_core::host::adapter::{Started, start_client};
-use diskeyval_core::host::{Blocking, Directory, DiskBackend, Files, StartError, bind};
+use diskeyval_core::host::{Blocking, StartError, bind};
 use diskeyval_core::{ClientConfig, Config, Limits};
 use diskeyval_host::adapter::hooks::{assemble, deliver_through, serve_ports};
 use diskeyval_host::log_guarded;
+use diskeyval_host::{Directory, DiskBackend, Files};
 use tracing::error;
 
 use crate::driver::{Driving, Shared};

@@ -37,8 +37,8 @@ mod wires;
 use core::time::Duration;
 use std::collections::BTreeMap;
 
-use diskeyval_core::inspect::Ear;
 use diskeyval_core::{Answer, Engine, NodeId, Ticket};
+use diskeyval_proto::inspect::Ear;
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::env::clock::Clock;

@@ -13,7 +13,8 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use diskeyval_core::Fault;
-use diskeyval_core::host::{Link, StopReason, adapter, within};
+use diskeyval_core::host::{StopReason, adapter, within};
+use diskeyval_host::Link;
 use futures_lite::FutureExt;
 use futures_lite::future::{poll_once, yield_now};
 use smol::channel::Receiver;

@@ -8,10 +8,11 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
 
 use diskeyval_core::host::adapter::{Started, start_client};
-use diskeyval_core::host::{Directory, DiskBackend, Files, StartError, bind};
+use diskeyval_core::host::{StartError, bind};
 use diskeyval_core::{ClientConfig, Config, DiskDone, DiskError, DiskOp};
 use diskeyval_host::PortWait;
 use diskeyval_host::adapter::hooks::{assemble, serve_ports};
+use diskeyval_host::{Directory, DiskBackend, Files};
 use smol::channel::{Receiver, Sender, bounded};
 use smol::unblock;
 

@@ -10,11 +10,11 @@ use core::time::Duration;
 use arbitrary::{Result, Unstructured};
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
-use diskeyval_core::inspect::forge::{self, Mask};
 use diskeyval_core::{
     CloseReason, Command, ConnId, DialError, DiskDone, DiskError, EntryId, Expect, Incarnation, Index, Input,
     MemberChange, NodeId, Origin, Read, Request, Term,
 };
+use diskeyval_proto::inspect::forge::{self, Mask};
 
 use crate::write::{self, Scene};
 use driver::Driver;

@@ -3,7 +3,7 @@
 
 use arbitrary::Unstructured;
 use bytes::Bytes;
-use diskeyval_core::inspect::decode::Frames;
+use diskeyval_proto::inspect::decode::Frames;
 
 /// The input has a limit, the places where the stream is cut, and the stream.
 pub fn run(bytes: &[u8]) {

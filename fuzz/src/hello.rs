@@ -5,10 +5,10 @@ use core::time::Duration;
 use arbitrary::{Result, Unstructured};
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
-use diskeyval_core::inspect::decode::{Format, Frames};
 use diskeyval_core::{
     CloseReason, Config, ConnId, Effect, Engine, Fault, Input, Instant, NodeId, Origin, Seed,
 };
+use diskeyval_proto::inspect::decode::{Format, Frames};
 
 use crate::write::{self, Scene};
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use arbitrary::{Result, Unstructured};
 use bytes::Bytes;
-use diskeyval_core::inspect::state::{Decided, State};
 use diskeyval_core::{Change, Command, Expect, Incarnation, NodeId, Outcome};
+use diskeyval_proto::inspect::state::{Decided, State};
 
 /// The largest difference between a write number and the low-water mark.
 const WINDOW: u64 = 1 << 20;

@@ -5,11 +5,11 @@ use core::time::Duration;
 use arbitrary::Unstructured;
 use bytes::Bytes;
 use diskeyval_core::storage::{NoRecovery, Recoverer, describe};
-use diskeyval_core::testkit::Directory;
 use diskeyval_core::{
     Config, Damage, DiskDone, DiskError, DiskOp, Effect, Engine, Event, Fault, FileName, Input, Instant,
     Persistence, Seed, Settings, StorageFault,
 };
+use diskeyval_proto::testkit::Directory;
 
 use crate::directory::{Files, tampered};
 

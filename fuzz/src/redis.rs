@@ -1,6 +1,6 @@
 //! Sends any bytes to the port for Redis clients.
 
-use diskeyval_core::host::LocalRedis;
+use diskeyval_host::LocalRedis;
 
 /// The first byte chooses in what pieces the rest arrives, which must not matter.
 pub fn run(bytes: &[u8]) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use arbitrary::Unstructured;
-use diskeyval_core::inspect::{Ear, Word};
+use diskeyval_proto::inspect::{Ear, Word};
 
 use crate::write::{self, Scene};
 

@@ -1,7 +1,7 @@
 //! Decodes a snapshot from arbitrary bytes in pieces of any size.
 
 use bytes::Bytes;
-use diskeyval_core::inspect::decode::{Decoded, Format, StateReader};
+use diskeyval_proto::inspect::decode::{Decoded, Format, StateReader};
 use xxhash_rust::xxh3::xxh3_128;
 
 /// One byte chooses whether the checksum is corrected, and one where the bytes are split.

@@ -3,8 +3,8 @@
 
 use arbitrary::Unstructured;
 use bytes::Bytes;
-use diskeyval_core::inspect::decode::Format;
-use diskeyval_core::inspect::{Ear, Said};
+use diskeyval_proto::inspect::decode::Format;
+use diskeyval_proto::inspect::{Ear, Said};
 
 use crate::seeds::scene;
 use crate::write;

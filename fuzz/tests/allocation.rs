@@ -8,12 +8,12 @@ use std::alloc::System;
 
 use bytes::Bytes;
 use diskeyval_core::identity::of_certificate;
-use diskeyval_core::inspect::decode::{Format, Frames};
-use diskeyval_core::inspect::state::State;
 use diskeyval_core::{Command, Incarnation, NodeId};
 use diskeyval_fuzz::directory::kept;
 use diskeyval_fuzz::seeds::{every_word, noise};
 use diskeyval_fuzz::{TARGETS, corpus, write};
+use diskeyval_proto::inspect::decode::{Format, Frames};
+use diskeyval_proto::inspect::state::State;
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 
 #[global_allocator]

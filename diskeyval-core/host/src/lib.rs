@@ -28,7 +28,7 @@ pub use api::handle::{
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};
 pub use api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
-pub use api::results::{Added, Commit, Deleted, Swap, decode, decode_found, encode};
+pub use api::results::{Added, Commit, Deleted, Swap, decode, encode};
 pub use api::signals::{SignalGuard, exit_at_second_interrupt};
 pub use api::store_config::StoreConfig;
 pub use api::typed::{Codec, Encoding, TypedPage, TypedUpdate};

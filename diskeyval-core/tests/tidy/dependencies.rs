@@ -213,11 +213,17 @@ const PRIVATE_NAMES: &[(&str, &[&str])] = &[
     (
         "diskeyval-mio/src/",
         &[
+            "Backlog",
             "BuildIdHasher",
             "Codec",
             "DevCluster",
+            "Directory",
+            "DiskBackend",
             "Fence",
+            "Files",
+            "Link",
             "ForkGuard",
+            "NodeState",
             "PortWait",
             "abandon",
             "assemble",
@@ -234,9 +240,14 @@ const PRIVATE_NAMES: &[(&str, &[&str])] = &[
     (
         "diskeyval-smol/src/",
         &[
+            "Backlog",
             "Codec",
             "DevCluster",
+            "Directory",
+            "DiskBackend",
             "Fence",
+            "Files",
+            "Link",
             "ForkGuard",
             "PortWait",
             "assemble",
@@ -373,8 +384,7 @@ fn the_adapters_get_no_duty_from_private_names() {
     let words = |text: &str| text.split(|c| !is_word(c)).map(str::to_owned).collect::<BTreeSet<String>>();
     let facade: String =
         sources(&["diskeyval-core/src/host.rs"]).into_iter().map(|(_, code)| code.as_str()).collect();
-    // A hidden export is no stable path.
-    let exported = words(&facade.split(';').filter(|item| !item.contains("doc(hidden)")).collect::<String>());
+    let exported = words(&facade);
     for (folder, allowed) in PRIVATE_NAMES {
         let mut private = BTreeSet::new();
         for (path, code) in sources(&[folder]).into_iter().filter(|(path, _)| !path.contains("/bin/")) {

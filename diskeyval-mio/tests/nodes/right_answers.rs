@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
-use diskeyval_core::host::dev_cluster;
+use diskeyval_host::dev_cluster;
 use diskeyval_mio::{Doubt, Error, Expect, KeyRange, Op, Read, Refusal};
 
 use crate::common::{PATIENCE, Scratch};

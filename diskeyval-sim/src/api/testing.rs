@@ -7,8 +7,8 @@ use core::future::Future;
 use core::time::Duration;
 use std::rc::Rc;
 
-use diskeyval_core::host::NodeInfo;
 use diskeyval_core::{Answer, Event, Limits, NodeId, Ticket};
+use diskeyval_host::NodeInfo;
 use diskeyval_host::simulation::Context;
 use diskeyval_proto::internal::SmallMap;
 

@@ -8,12 +8,12 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
-use diskeyval_core::inspect::Vitals;
-use diskeyval_core::inspect::forge::{self, Mask};
 use diskeyval_core::{
     ClusterId, Command, ConnId, EntryId, Incarnation, Index, Input, MemberChange, NodeId, Origin, Standing,
     Status, Term,
 };
+use diskeyval_proto::inspect::Vitals;
+use diskeyval_proto::inspect::forge::{self, Mask};
 
 use super::{Due, World};
 use crate::env::network::{self, End, Party};

@@ -4,13 +4,13 @@ use core::ops::Range;
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::NodeInfo;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{
     Address, Answer, ClientAccess, ClientConfig, ClientEngine, DialError, DialId, Effect, Event, Input,
     Instant, Limits, Request, Seed, Ticket,
 };
 use diskeyval_host::Driven;
+use diskeyval_host::NodeInfo;
 use diskeyval_host::simulation::{Driver, Output};
 use diskeyval_proto::internal::ClientSettingsExt;
 

@@ -2,8 +2,8 @@
 
 use core::time::Duration;
 
-use diskeyval_core::inspect::Members;
 use diskeyval_core::{Incarnation, Index, Instant, NodeId};
+use diskeyval_proto::inspect::Members;
 
 use super::{Node, Time, World};
 use crate::rules::conduct::{Ending, Rest, Surroundings};

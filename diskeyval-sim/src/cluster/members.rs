@@ -6,8 +6,8 @@
 
 use core::time::Duration;
 
-use diskeyval_core::inspect::Members;
 use diskeyval_core::{Incarnation, Member, MemberChange, NodeId, Request};
+use diskeyval_proto::inspect::Members;
 
 use super::process_runs::Death;
 use super::{Node, Undo, World, options};

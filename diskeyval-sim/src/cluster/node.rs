@@ -1,12 +1,12 @@
 //! A node: its process, which may be down, its disk and its clock.
 
 use core::time::Duration;
-use diskeyval_core::host::NodeInfo;
+use diskeyval_host::NodeInfo;
 
-use diskeyval_core::inspect::{Members, Vitals};
 use diskeyval_core::{Engine, EntryId, Incarnation, Input, Request, Settings};
 use diskeyval_host::Driven;
 use diskeyval_host::simulation::Driver;
+use diskeyval_proto::inspect::{Members, Vitals};
 
 use super::Unhashed;
 use super::disks::Log;

@@ -2,8 +2,8 @@
 
 use core::time::Duration;
 
-use diskeyval_core::host::NodeInfo;
 use diskeyval_core::{Address, Config, Limits, NodeId, Persistence, Settings};
+use diskeyval_host::NodeInfo;
 use diskeyval_host::SettingsExt;
 
 use super::clients;

@@ -2,9 +2,9 @@
 
 use core::time::Duration;
 
-use diskeyval_core::inspect::Vitals;
 use diskeyval_core::{Answer, Engine, NodeId, Request, RoleName, Standing, Term, Ticket};
 use diskeyval_host::simulation::Driver;
+use diskeyval_proto::inspect::Vitals;
 
 use super::{Node, World};
 use crate::workload::program::{OWN_TICKETS, Wish};

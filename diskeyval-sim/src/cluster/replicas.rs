@@ -5,9 +5,9 @@
 
 use core::time::Duration;
 
-use diskeyval_core::inspect::Members;
 use diskeyval_core::{Address, Engine, Incarnation, Index, NodeId, Request};
 use diskeyval_host::simulation::{Signalled, node_of_superblock};
+use diskeyval_proto::inspect::Members;
 use diskeyval_proto::internal::{STEPS_DOWN, SmallMap};
 
 use super::crowd::Crowd;

@@ -3,7 +3,8 @@
 //! A node asks for a new segment when it moves on to the preallocated one. Until the disk refuses, the node accepts all writes.
 //! These writes may reach into the second half of the last segment, which is the reserve for votes and membership changes.
 
-use diskeyval_core::{Engine, Record};
+use diskeyval_core::Engine;
+use diskeyval_proto::Record;
 
 /// The use of the last segment on a full disk, up to the refusal of the next segment.
 #[derive(Clone, Debug, Default, Hash)]

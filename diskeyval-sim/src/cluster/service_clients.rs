@@ -132,7 +132,7 @@ impl World<'_> {
     pub(super) fn hold_late_writer(&mut self, client: usize) {
         let Some(late) = &mut self.clients[client].late_write else { return };
         let Some(pause) = late.pause.take() else { return };
-        let (key, number) = (diskeyval_core::text::escape(&late.keys[0]), self.clients[client].number);
+        let (key, number) = (diskeyval_proto::text::escape(&late.keys[0]), self.clients[client].number);
         self.narrate(|| format!("the write of `{key}` by c{number} is delayed in the network"));
         self.pause_client(client as u64, pause);
         // The node refuses the write once its sender has gone on.
@@ -154,7 +154,7 @@ impl World<'_> {
     /// Lets go of what the network has kept back. That arrives even if its sender has died.
     pub(super) fn deliver_late_write(&mut self, client: usize) {
         let Some(late) = self.clients[client].late_write.take() else { return };
-        let (key, number) = (diskeyval_core::text::escape(&late.keys[0]), self.clients[client].number);
+        let (key, number) = (diskeyval_proto::text::escape(&late.keys[0]), self.clients[client].number);
         self.narrate(|| format!("the delayed write of `{key}` by c{number} goes on to its node"));
         for (end, bytes, marks) in late.sent {
             self.with_network(|network, now, noise| network.send(now, end, bytes, marks, noise));

@@ -2,10 +2,11 @@
 
 use core::time::Duration;
 
-use diskeyval_core::inspect::{Said, Word};
-use diskeyval_core::{DiskOp, Effect, Event, Fault, OpId, Record, RoleName};
+use diskeyval_core::{DiskOp, Effect, Event, Fault, OpId, RoleName};
 use diskeyval_host::StopReason;
 use diskeyval_host::simulation::Output;
+use diskeyval_proto::Record;
+use diskeyval_proto::inspect::{Said, Word};
 
 use super::pressure::Work;
 use super::{World, ask_checkers};

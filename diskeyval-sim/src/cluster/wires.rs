@@ -4,8 +4,8 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
-use diskeyval_core::inspect::{Claim, Ear, Word};
 use diskeyval_core::{Address, CloseReason, ConnId, DialError, DialId, Input, NodeId, Origin};
+use diskeyval_proto::inspect::{Claim, Ear, Word};
 
 use super::{Due, World};
 use crate::env::network::{End, Event, Mark, Network, Party};

@@ -18,7 +18,7 @@ mod upgrades;
 use core::time::Duration;
 
 use diskeyval_core::NodeId;
-use diskeyval_core::inspect::Members;
+use diskeyval_proto::inspect::Members;
 
 use crate::trace::observe::{Time, Turn, Violation};
 pub(crate) use calls::{check_call, check_lost_lease};

@@ -22,11 +22,11 @@ mod tree;
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::Claim;
 use diskeyval_core::{
-    Answer, Engine, EntryId, Error, Event, Fault, Limits, NodeId, Read, Record, Request, RoleName, Ticket,
-    Versioned,
+    Answer, Engine, EntryId, Error, Event, Fault, Limits, NodeId, Read, Request, RoleName, Ticket, Versioned,
 };
+use diskeyval_proto::Record;
+use diskeyval_proto::inspect::Claim;
 
 use crate::trace::notes::name;
 use crate::trace::observe::{Checker, ClientTurn, Time, Turn, Violation, Wrong};

@@ -352,7 +352,7 @@ struct End {
 /// this mutant is not in the core.
 fn entries_are_lost() -> bool {
     #[cfg(feature = "mutants")]
-    return diskeyval_core::mutants::acts(diskeyval_core::mutants::Mutant::EntryNotDurable);
+    return diskeyval_proto::mutants::acts(diskeyval_proto::mutants::Mutant::EntryNotDurable);
     #[cfg(not(feature = "mutants"))]
     false
 }

@@ -3,8 +3,8 @@
 use core::fmt;
 use std::collections::BTreeMap;
 
-use diskeyval_core::inspect::Word;
 use diskeyval_core::{Answer, Error, Outcome, Refusal};
+use diskeyval_proto::inspect::Word;
 
 use crate::schedule::faults::Fault;
 use crate::schedule::plan::Rest;

@@ -6,11 +6,13 @@
 use core::fmt;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::{Vitals, Word};
 use diskeyval_core::{
-    Answer, Engine, EntryId, Event, Fault, Incarnation, Instant, LeaseId, NodeId, Read, Record, Request,
-    Ticket, Versioned,
+    Answer, Engine, EntryId, Event, Fault, Incarnation, Instant, LeaseId, NodeId, Read, Request, Ticket,
+    Versioned,
 };
+
+pub use diskeyval_proto::Record;
+pub use diskeyval_proto::inspect::{Vitals, Word};
 
 pub use crate::trace::time::Time;
 

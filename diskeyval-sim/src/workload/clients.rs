@@ -440,7 +440,7 @@ impl Program for Clients {
 // Formats bytes for the trace.
 
 fn text(bytes: &[u8]) -> String {
-    if bytes.len() > 60 { format!("<{} bytes>", bytes.len()) } else { diskeyval_core::text::escape(bytes) }
+    if bytes.len() > 60 { format!("<{} bytes>", bytes.len()) } else { diskeyval_proto::text::escape(bytes) }
 }
 
 /// Describes a request.

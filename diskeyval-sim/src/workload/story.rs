@@ -5,10 +5,10 @@ mod locks;
 
 use std::collections::BTreeMap;
 
-use diskeyval_core::text::escape;
 use diskeyval_core::{Answer, Error, Instant, Request, Ticket};
 use diskeyval_host::is_lock_key;
 use diskeyval_proto::internal::{SmallMap, SmallSet, SmallSort};
+use diskeyval_proto::text::escape;
 
 use super::program::OWN_TICKETS;
 use super::tasks::{Place, changed_keys, is_write};

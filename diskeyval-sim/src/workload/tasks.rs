@@ -16,9 +16,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::operation::{Effect, operations};
 use diskeyval_core::{Answer, Expiry, Request, Ticket};
 use diskeyval_host::simulation::Context;
+use diskeyval_proto::inspect::operation::{Effect, operations};
 use diskeyval_proto::internal::SmallMap;
 
 use crate::trace::notes::name;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::Clock;
 use diskeyval_core::host::adapter::Io;
 use diskeyval_core::tls::Policy;
 use diskeyval_core::{Address, CloseReason, ConnId, DialId, Input, Limits, Metrics, NodeId};
+use diskeyval_host::Clock;
 use diskeyval_sim::conformance::sockets::Connections;
 
 pub(super) trait Sockets: Io + Send + 'static {

@@ -7,7 +7,7 @@ use std::net::TcpListener;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use diskeyval_core::host::dev_cluster;
+use diskeyval_host::dev_cluster;
 use diskeyval_smol::Config;
 use smol::Timer;
 

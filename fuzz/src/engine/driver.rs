@@ -5,13 +5,13 @@ use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use diskeyval_core::identity::Identity;
-use diskeyval_core::inspect::decode::{Format, Frames};
-use diskeyval_core::inspect::forge;
-use diskeyval_core::testkit::Directory;
 use diskeyval_core::{
     Answer, CloseReason, Config, ConnId, DialError, DialId, DiskDone, DiskError, DiskOp, Effect, Engine,
     Input, Instant, Limits, NodeId, OpId, Origin, Persistence, Request, Seed, Settings, Ticket,
 };
+use diskeyval_proto::inspect::decode::{Format, Frames};
+use diskeyval_proto::inspect::forge;
+use diskeyval_proto::testkit::Directory;
 
 use super::said::Said;
 

@@ -1,8 +1,8 @@
 //! The messages of the engine that need an answer, and answers that are correct or slightly wrong.
 
 use arbitrary::{Result, Unstructured};
-use diskeyval_core::inspect::forge;
 use diskeyval_core::{ConnId, EntryId, Index, Input, NodeId, Term};
+use diskeyval_proto::inspect::forge;
 
 use super::driver::Driver;
 use super::name;

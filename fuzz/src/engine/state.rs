@@ -2,9 +2,9 @@
 
 use arbitrary::{Result, Unstructured};
 use bytes::Bytes;
-use diskeyval_core::inspect::forge;
-use diskeyval_core::inspect::state::State;
 use diskeyval_core::{ClusterId, Command, ConnId, EntryId, Incarnation, Index, Input, NodeId, Term};
+use diskeyval_proto::inspect::forge;
+use diskeyval_proto::inspect::state::State;
 
 use super::driver::Driver;
 

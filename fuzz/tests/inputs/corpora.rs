@@ -10,11 +10,11 @@ use std::thread;
 
 use bytes::Bytes;
 use diskeyval_core::identity::of_certificate;
-use diskeyval_core::inspect::decode::Format;
-use diskeyval_core::inspect::{Ear, Word};
 use diskeyval_fuzz::corpus::{PACKED, unpack};
 use diskeyval_fuzz::write::framed;
 use diskeyval_fuzz::{TARGETS, Target};
+use diskeyval_proto::inspect::decode::Format;
+use diskeyval_proto::inspect::{Ear, Word};
 use diskeyval_sim::lines;
 use diskeyval_sim::plan::Plan;
 

@@ -4,11 +4,11 @@ use std::io::{ErrorKind, Read, Write};
 
 use bytes::Bytes;
 use diskeyval_core::host::certs::Authority;
-use diskeyval_core::inspect::decode::Frames;
 use diskeyval_core::tls::{Policy, peer_identity, server_name};
 use diskeyval_core::{NodeId, Tls};
 use diskeyval_fuzz::seeds::every_word;
 use diskeyval_fuzz::write::framed;
+use diskeyval_proto::inspect::decode::Frames;
 use rustls::{ClientConnection, Connection, ServerConnection};
 
 const MAX_FRAME: usize = 1 << 20;

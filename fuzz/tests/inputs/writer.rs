@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use arbitrary::Unstructured;
-use diskeyval_core::inspect::decode::Format;
 use diskeyval_fuzz::seeds::{noise, scene};
 use diskeyval_fuzz::write::whole_frame;
+use diskeyval_proto::inspect::decode::Format;
 use diskeyval_proto::internal::SERVICE_MESSAGES;
 
 /// The first byte of a frame with a service message. The second is the number of the message.

@@ -157,7 +157,6 @@ pub struct Link {
 }
 
 /// The facts about a node or client that do not change while it runs.
-#[doc(alias = "About")]
 #[derive(Clone, Debug)]
 pub struct NodeInfo {
     /// The id of the node, or the name of the client.

@@ -1,7 +1,7 @@
 //! The results of calls of a node, and the serialization of typed values.
 
 use bytes::Bytes;
-use diskeyval_proto::{BatchResult, Error, OpResult, Outcome, Refusal, Versioned};
+use diskeyval_proto::{BatchResult, Error, OpResult, Outcome, Refusal};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -157,22 +157,16 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
     }
 }
 
-/// Deserializes the value of a key that [`encode`] has written, and keeps its revision.
-///
-/// # Errors
-/// [`Refusal::Codec`] if the value is not a `T`. The error names the key and the type, and never contains the value.
-pub fn decode_found<T: DeserializeOwned>(key: &[u8], found: &Versioned) -> Result<Versioned<T>, Error> {
-    crate::api::typed::Encoding::Postcard.decode(key, found)
-}
-
 fn codec(error: postcard::Error) -> Error {
     Refusal::Codec { why: error.to_string() }.into()
 }
 
 #[cfg(test)]
 mod tests {
+    use diskeyval_proto::Versioned;
 
     use super::*;
+    use crate::api::typed::Encoding;
 
     #[test]
     fn encoded_values_are_decoded() {
@@ -191,18 +185,18 @@ mod tests {
     #[test]
     fn a_value_of_another_type_is_reported_by_its_key_and_never_quoted() {
         let found = Versioned { value: encode(&"secret").expect("it can be written"), revision: 7 };
-        let read = decode_found::<String>(b"k", &found);
+        let read = Encoding::Postcard.decode::<String>(b"k", &found);
         assert_eq!(read, Ok(Versioned { value: "secret".to_string(), revision: 7 }));
         for refused in [
-            decode_found::<bool>(b"users/\xff", &found).map(drop),
-            decode_found::<(String, u8)>(b"users/\xff", &found).map(drop),
-            decode_found::<u8>(b"users/\xff", &found).map(drop),
+            Encoding::Postcard.decode::<bool>(b"users/\xff", &found).map(drop),
+            Encoding::Postcard.decode::<(String, u8)>(b"users/\xff", &found).map(drop),
+            Encoding::Postcard.decode::<u8>(b"users/\xff", &found).map(drop),
         ] {
             let text = refused.expect_err("another type").to_string();
             assert!(text.contains(r#"the key "users/\xff" holds no "#), "{text}");
             assert!(!text.contains("secret"), "{text}");
         }
-        let text = decode_found::<u8>(b"k", &found).expect_err("another type").to_string();
+        let text = Encoding::Postcard.decode::<u8>(b"k", &found).expect_err("another type").to_string();
         assert!(text.contains("holds no u8 ("), "{text}");
     }
 }

@@ -17,7 +17,6 @@ use crate::error::too_many_open;
 use crate::log::{self, warn};
 
 /// Carries out disk operations.
-#[doc(alias = "Perform")]
 pub trait DiskBackend: Send + 'static {
     /// Carries out one operation. May block.
     ///

@@ -19,7 +19,6 @@ const SLOW_OPERATION: Duration = Duration::from_secs(1);
 pub type DiskReport = (OpId, Result<DiskDone, DiskError>);
 
 /// Carries out the operations for one directory. Dropping it releases the directory, which may block.
-#[doc(alias = "Worker")]
 #[derive(Debug)]
 pub struct DiskWorker<P> {
     node: NodeId,

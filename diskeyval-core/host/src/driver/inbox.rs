@@ -58,13 +58,11 @@ pub trait Requester {
     fn refuse(self, why: Refusal);
 
     /// Returns `false` if a port measures the request itself, or if its wait is deliberate.
-    #[doc(hidden)]
     fn is_measured(&self) -> bool {
         true
     }
 
     /// Asks a write to report its ticket if the program drops it. Returns `true` instead if that has happened already.
-    #[doc(hidden)]
     fn report_drop(&mut self, ticket: Ticket, to: &DroppedWrites) -> bool {
         let _ = (ticket, to);
         false
@@ -285,7 +283,6 @@ impl<R: Requester> Inbox<R> {
     }
 
     /// Marks the driver as awake, without a turn. It must call [`may_wait`](Inbox::may_wait) before its next wait.
-    #[doc(hidden)]
     pub fn end_wait(&self) {
         self.lock().asleep = false;
     }

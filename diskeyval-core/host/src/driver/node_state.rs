@@ -8,7 +8,6 @@ use diskeyval_proto::{Doubt, Error, Fault, Instant, Metrics, NodeId, Refusal, St
 use crate::clock::TimeSource;
 
 /// The state that a driver publishes after each turn. Each method that changes it returns whether waiters must be woken.
-#[doc(alias = "News")]
 #[derive(Clone, Debug, Default)]
 pub struct NodeState {
     /// The leader, if one is known.
@@ -126,7 +125,6 @@ impl NodeState {
 }
 
 /// Why a node takes no more requests.
-#[doc(alias = "End")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StopReason {
     /// The program stopped the node.

@@ -26,7 +26,6 @@ use crate::net::sockets::{bind_first, resolve};
 const PEER_BACKLOG: i32 = 4096;
 
 /// Everything that a node needs to run. The configuration was checked, and the directory is locked.
-#[doc(alias = "Ground")]
 #[derive(Debug)]
 pub struct PreparedNode {
     /// The checked configuration.
@@ -44,7 +43,6 @@ pub struct PreparedNode {
 }
 
 /// Everything that a client needs to run. The configuration was checked.
-#[doc(alias = "ClientGround")]
 #[derive(Debug)]
 pub struct PreparedClient {
     /// The checked configuration.

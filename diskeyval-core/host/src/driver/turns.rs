@@ -28,7 +28,6 @@ pub use self::tickets::Tickets;
 use crate::clock::{Clock, TimeSource};
 use crate::disk::data_directory::DataDirectory;
 use crate::disk::recover::warn_if_ahead;
-use crate::disk::volume::VolumeGauge;
 use crate::driver::dropped_writes::DroppedWrites;
 use crate::driver::event_log::EventLog;
 use crate::driver::inbox::{Inbox, InboxMessage, Requester};
@@ -87,7 +86,6 @@ pub trait Adapter {
     fn certificates(&self) -> Certificates;
 
     /// Returns the expiry dates of the certificates of the connected remote clients.
-    #[doc(hidden)]
     fn client_certificates(&self) -> Vec<CertificateStatus> {
         Vec::new()
     }
@@ -235,13 +233,6 @@ impl<R: Requester> Turns<R> {
             recorders,
             ..self
         }
-    }
-
-    /// Does nothing: [`recorded_by`](Turns::recorded_by) finds the volume.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn on_volume(self, _: Option<VolumeGauge>) -> Turns<R> {
-        self
     }
 
     /// Returns the flight recorder, for [`Link::with_flight`](crate::Link::with_flight).
@@ -532,15 +523,6 @@ impl<R: Requester> Turns<R> {
     fn begin_duties(&mut self, inbox: &Inbox<R>, now: Instant) {
         self.started_at = Some(self.time.date_of(now));
         let node = &self.node;
-        if self.opening != Opening::Done
-            && self.directory.is_none()
-            && matches!(self.time, TimeSource::System(_))
-        {
-            warn!(
-                target: log::TURNS, %node,
-                "this node does not measure its volume, and may fill it: its adapter has to call `Turns::recorded_by`, or use `host::adapter`"
-            );
-        }
         if let Some(settings) = self.engine.as_node().and_then(EngineExt::replica_settings)
             && let Some((discovery, (own, advertised))) =
                 settings.discovery().zip(settings.listener().cloned())

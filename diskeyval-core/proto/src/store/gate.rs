@@ -5,8 +5,7 @@
 //! store's [`Ledger`] creates one, when a sync has completed.
 //!
 //! ```
-//! # use diskeyval_proto as diskeyval_core;
-//! use diskeyval_core::gate::{Gate, Ledger};
+//! use diskeyval_proto::gate::{Gate, Ledger};
 //!
 //! let mut ledger = Ledger::default();
 //! let mut gate = Gate::default();
@@ -18,8 +17,7 @@
 //! Wrong uses do not compile. A wrapped message cannot be accessed:
 //!
 //! ```compile_fail,E0616
-//! # use diskeyval_proto as diskeyval_core;
-//! # use diskeyval_core::gate::{Gate, Ledger};
+//! # use diskeyval_proto::gate::{Gate, Ledger};
 //! let sealed = Ledger::default().record().promise("too early");
 //! let spoken: &str = sealed.claim;
 //! ```
@@ -27,8 +25,7 @@
 //! A message that is not wrapped cannot be held by the gate:
 //!
 //! ```compile_fail,E0308
-//! # use diskeyval_proto as diskeyval_core;
-//! # use diskeyval_core::gate::Gate;
+//! # use diskeyval_proto::gate::Gate;
 //! let mut gate = Gate::default();
 //! gate.hold("a claim without a receipt");
 //! ```
@@ -36,14 +33,12 @@
 //! Neither a receipt nor a witness can be created elsewhere:
 //!
 //! ```compile_fail,E0423
-//! # use diskeyval_proto as diskeyval_core;
-//! # use diskeyval_core::gate::Durable;
+//! # use diskeyval_proto::gate::Durable;
 //! let durable = Durable(7);
 //! ```
 //!
 //! ```compile_fail,E0423
-//! # use diskeyval_proto as diskeyval_core;
-//! # use diskeyval_core::gate::Receipt;
+//! # use diskeyval_proto::gate::Receipt;
 //! let receipt = Receipt(7);
 //! ```
 

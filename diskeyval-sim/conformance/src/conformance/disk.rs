@@ -10,8 +10,8 @@ pub mod cases;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Duration;
 
-use diskeyval_core::host::{DiskBackend, DiskReport};
 use diskeyval_core::{DiskDone, DiskError, DiskOp, NodeId, OpId};
+use diskeyval_host::{DiskBackend, DiskReport};
 
 /// Carries out operations in order. An asynchronous implementation blocks in each method.
 pub trait Disk: Sized {

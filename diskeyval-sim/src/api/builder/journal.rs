@@ -3,8 +3,8 @@
 use core::hash::{Hash, Hasher};
 
 use bytes::Bytes;
-use diskeyval_core::text::escape;
 use diskeyval_core::{Request, Ticket};
+use diskeyval_proto::text::escape;
 use xxhash_rust::xxh3::Xxh3Default;
 
 use crate::trace::observe::{Checker, Time, Violation};

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use diskeyval_checker::history::{Action, Operation, Outcome, Record};
-use diskeyval_core::inspect::operation::{self, Effect, Needs, operations};
-use diskeyval_core::text::escape;
 use diskeyval_core::{Answer, Batch, Command, Error, Expect, Expiry, Outcome as Written, Request, Ticket};
+use diskeyval_proto::inspect::operation::{self, Effect, Needs, operations};
+use diskeyval_proto::text::escape;
 
 use crate::History;
 use crate::trace::observe::Time;

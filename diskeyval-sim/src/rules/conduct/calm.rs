@@ -7,8 +7,8 @@
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use diskeyval_core::inspect::Members;
 use diskeyval_core::{Event, Instant, RoleName, Term};
+use diskeyval_proto::inspect::Members;
 
 use crate::trace::observe::Turn;
 

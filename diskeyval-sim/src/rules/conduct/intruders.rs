@@ -3,8 +3,8 @@
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::{Ear, Vitals};
 use diskeyval_core::{Engine, Instant, RoleName, Term};
+use diskeyval_proto::inspect::{Ear, Vitals};
 
 use super::Checked;
 use crate::trace::notes::name;

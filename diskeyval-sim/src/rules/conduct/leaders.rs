@@ -3,8 +3,8 @@
 
 use core::time::Duration;
 
-use diskeyval_core::inspect::Members;
 use diskeyval_core::{Instant, NodeId, RoleName, Term};
+use diskeyval_proto::inspect::Members;
 
 use super::{Checked, MAX_PATIENCE};
 use crate::trace::notes::name;

@@ -4,8 +4,9 @@ use core::hash::{Hash, Hasher};
 use core::time::Duration;
 use std::collections::BTreeSet;
 
-use diskeyval_core::inspect::{Claim, Word};
-use diskeyval_core::{Answer, Error, Index, Limits, Record, Refusal, RoleName, Term};
+use diskeyval_core::{Answer, Error, Index, Limits, Refusal, RoleName, Term};
+use diskeyval_proto::Record;
+use diskeyval_proto::inspect::{Claim, Word};
 
 use super::Checked;
 use crate::trace::notes::name;

@@ -2,8 +2,8 @@
 
 use core::time::Duration;
 
-use diskeyval_core::inspect::Members;
 use diskeyval_core::{Incarnation, NodeId};
+use diskeyval_proto::inspect::Members;
 
 use super::Checked;
 use crate::trace::observe::{Time, Violation};

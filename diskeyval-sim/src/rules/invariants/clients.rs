@@ -14,11 +14,11 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::What;
 use diskeyval_core::{
     Answer, Change, Error, Event, Incarnation, KeyRange, NodeId, Position, Read, Request, Ticket, Update,
     Versioned, Watched,
 };
+use diskeyval_proto::inspect::What;
 
 use super::facts::Comparisons;
 use super::findings::Findings;

@@ -22,8 +22,9 @@ mod words;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use diskeyval_core::inspect::Vitals;
-use diskeyval_core::{EntryId, Incarnation, Index, NodeId, Record, RoleName, Term};
+use diskeyval_core::{EntryId, Incarnation, Index, NodeId, RoleName, Term};
+use diskeyval_proto::Record;
+use diskeyval_proto::inspect::Vitals;
 
 use super::findings::Findings;
 use super::tree::{EMPTY, Place, Tree};

@@ -1,7 +1,8 @@
 //! V7: after every step, a node holds no more than its limits allow.
 
-use diskeyval_core::inspect::{Belief, Burden, Said, Vitals, What};
-use diskeyval_core::{Limits, Record, RoleName};
+use diskeyval_core::{Limits, RoleName};
+use diskeyval_proto::Record;
+use diskeyval_proto::inspect::{Belief, Burden, Said, Vitals, What};
 
 use super::findings::Findings;
 use crate::trace::notes::name;

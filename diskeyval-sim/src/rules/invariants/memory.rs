@@ -6,8 +6,8 @@
 
 use core::hash::{Hash, Hasher};
 
-use diskeyval_core::inspect::Vitals;
 use diskeyval_core::{Engine, Event, Limits, Request, RoleName};
+use diskeyval_proto::inspect::Vitals;
 use diskeyval_proto::internal::EngineExt;
 
 use super::findings::Findings;

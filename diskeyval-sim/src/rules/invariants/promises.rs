@@ -7,7 +7,7 @@
 use core::time::Duration;
 use std::collections::{BTreeMap, BTreeSet};
 
-use diskeyval_core::inspect::Claim;
+use diskeyval_proto::inspect::Claim;
 use diskeyval_proto::internal::SmallSet;
 
 use super::findings::Findings;

@@ -25,11 +25,11 @@ mod sizes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use diskeyval_core::inspect::operation::level_three;
-use diskeyval_core::inspect::{OfClient, What};
 use diskeyval_core::{
     Batch, BatchResult, Change, Command, Expect, Incarnation, NodeId, OpResult, Outcome, Versioned,
 };
+use diskeyval_proto::inspect::operation::level_three;
+use diskeyval_proto::inspect::{OfClient, What};
 
 pub(crate) use expiry::Expired;
 pub(crate) use identity::WriteId;

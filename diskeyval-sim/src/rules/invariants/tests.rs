@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::{Ear, Vitals, Word, forge};
 use diskeyval_core::{
-    Answer, Command, Config, Effect, Event, Expect, Index, Input, Instant, Outcome, Read, Seed, Term, testkit,
+    Answer, Command, Config, Effect, Event, Expect, Index, Input, Instant, Outcome, Read, Seed, Term,
 };
+use diskeyval_proto::inspect::{Ear, Vitals, Word, forge};
+use diskeyval_proto::testkit;
 
 use super::*;
 use crate::env::disk::Disk;

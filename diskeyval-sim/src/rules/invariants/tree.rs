@@ -5,7 +5,7 @@
 //! there, and a whole log is identified by the place of its last entry.
 
 use bytes::Bytes;
-use diskeyval_core::inspect::What;
+use diskeyval_proto::inspect::What;
 
 /// An entry with everything before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,9 +1,9 @@
 //! M2: a cluster at the least quota of its members refuses to grow, and goes on with everything else.
 
-use diskeyval_core::host::LockPlace;
 use diskeyval_core::{
     Answer, Command, Doubt, Error, KeyRange, LeaseId, Op, Read, Refusal, Request, Ticket, View,
 };
+use diskeyval_host::LockPlace;
 
 use super::{Bounds, must, settled};
 use crate::cluster::{LOAD_PREFIX, World};

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::Said;
-use diskeyval_core::{Engine, EntryId, Incarnation, NodeId, Record};
+use diskeyval_core::{Engine, EntryId, Incarnation, NodeId};
+use diskeyval_proto::Record;
+use diskeyval_proto::inspect::Said;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// An entry, reduced to what distinguishes it from others.

@@ -1,7 +1,8 @@
 //! Records one run of three nodes in which everything happens that a log can go through. For each disk
 //! operation of the first node, it records what the node had acknowledged by then.
 
-use diskeyval_core::{Answer, DiskOp, Engine, Event, FileName, Incarnation, Record, Request};
+use diskeyval_core::{Answer, DiskOp, Engine, Event, FileName, Incarnation, Request};
+use diskeyval_proto::Record;
 
 use super::ledger::{Agreed, Found, Image};
 use super::trio::{NODES, Trio, Witness, entry_of};

@@ -5,11 +5,12 @@ use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
-use diskeyval_core::testkit::{self, World};
 use diskeyval_core::{
     Answer, Command, Config, DialError, DiskOp, Effect, Engine, Event, Fault, Input, Instant, NodeId, OpId,
-    Persistence, Record, Request, Seed, Settings,
+    Persistence, Request, Seed, Settings,
 };
+use diskeyval_proto::Record;
+use diskeyval_proto::testkit::{self, World};
 
 use super::directory::Directory;
 

@@ -9,7 +9,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use diskeyval_core::Instant;
-use diskeyval_core::host::{Handle, SimulatedRedis};
+use diskeyval_core::host::Handle;
+use diskeyval_host::SimulatedRedis;
 use diskeyval_proto::internal::SmallMap;
 
 /// The time of day at the start of a process.

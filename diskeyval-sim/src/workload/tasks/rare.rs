@@ -2,10 +2,10 @@
 
 use core::time::Duration;
 
-use diskeyval_core::inspect::operation::{Effect, operations};
 use diskeyval_core::{Answer, Command, Doubt, Engine, Error, Limits, Read, Refusal, Request};
 use diskeyval_host::EngineExt;
 use diskeyval_host::simulation::{Rare, System, out_of_memory};
+use diskeyval_proto::inspect::operation::{Effect, operations};
 
 use super::{Place, is_write};
 use crate::workload::program::Hands;

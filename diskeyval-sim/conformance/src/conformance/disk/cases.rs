@@ -3,8 +3,8 @@
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, Instant};
 
-use diskeyval_core::host::{DiskBackend, DiskReport};
 use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, NodeId, OpId};
+use diskeyval_host::{DiskBackend, DiskReport};
 
 use super::{Disk, Scripted};
 

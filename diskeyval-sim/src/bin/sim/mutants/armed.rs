@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::process::ExitCode;
 use std::time::Instant;
 
-use diskeyval_core::mutants::{ALL, Mutant, arm, hits};
+use diskeyval_proto::mutants::{ALL, Mutant, arm, hits};
 use diskeyval_sim::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
 
 use super::disk::By;

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use diskeyval_core::mutants::{Mutant, arm};
+use diskeyval_proto::mutants::{Mutant, arm};
 use diskeyval_sim::explore::{Bounds, End, Scope, explore};
 use diskeyval_sim::observe::Violation;
 use diskeyval_sim::plan::Plan;

@@ -4,7 +4,7 @@ use core::fmt;
 use std::fs;
 use std::path::{self, Path, PathBuf};
 
-use diskeyval_core::mutants::Mutant;
+use diskeyval_proto::mutants::Mutant;
 use diskeyval_sim::plan::Plan;
 
 use super::disk::By;

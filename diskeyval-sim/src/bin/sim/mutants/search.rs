@@ -5,7 +5,7 @@ use core::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::borrow::Cow;
 use std::time::Duration;
 
-use diskeyval_core::mutants::{Mutant, arm, hits};
+use diskeyval_proto::mutants::{Mutant, arm, hits};
 use diskeyval_sim::draw::{FIRST_UNDER_LOAD, Wishes};
 use diskeyval_sim::hunt::{Quarry, hunt, run_seed};
 use diskeyval_sim::run::{Wanted, run_without};

@@ -1,7 +1,7 @@
 //! Shows that every rule about answers and events can be violated, with hand-made answers of two nodes.
 
-use diskeyval_core::inspect::What;
 use diskeyval_core::{ClusterId, Command, Incarnation, Outcome, Refusal};
+use diskeyval_proto::inspect::What;
 
 use super::*;
 

@@ -1,7 +1,7 @@
 //! Commits, and the match indexes that leaders have for their followers.
 
-use diskeyval_core::inspect::{Belief, Vitals};
 use diskeyval_core::{Event, RoleName};
+use diskeyval_proto::inspect::{Belief, Vitals};
 
 use super::super::findings::Findings;
 use super::super::tree::Place;

@@ -1,7 +1,7 @@
 //! Checks what nodes append to their logs, and what they truncate.
 
 use bytes::Bytes;
-use diskeyval_core::inspect::{Said, What};
+use diskeyval_proto::inspect::{Said, What};
 
 use super::super::findings::Findings;
 use super::super::tree::Place;

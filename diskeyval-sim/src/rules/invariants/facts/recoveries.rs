@@ -1,8 +1,9 @@
 //! Nodes that were forced to start a new cluster because the quorum is lost for good. The new cluster has the
 //! whole state of the node, and begins at a revision that the former cluster never reaches.
 
-use diskeyval_core::inspect::What;
-use diskeyval_core::{ClusterId, EntryId, Incarnation, Record};
+use diskeyval_core::{ClusterId, EntryId, Incarnation};
+use diskeyval_proto::Record;
+use diskeyval_proto::inspect::What;
 
 use super::super::findings::Findings;
 use super::super::tree::Place;

@@ -1,7 +1,7 @@
 //! Replicas with discovery: nodes that are added during a run, copied disks, and the genesis that a founder writes before any election.
 
-use diskeyval_core::inspect::{Said, What};
 use diskeyval_core::{Incarnation, NodeId};
+use diskeyval_proto::inspect::{Said, What};
 
 use super::{EMPTY, Facts, Node, Place, Storage};
 

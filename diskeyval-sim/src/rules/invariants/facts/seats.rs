@@ -4,8 +4,8 @@
 //! removed at any time. The voters change in two steps; in between, both the old and the new voters need a
 //! majority.
 
-use diskeyval_core::inspect::{self, What};
 use diskeyval_core::{EntryId, Incarnation, NodeId};
+use diskeyval_proto::inspect::{self, What};
 use diskeyval_proto::internal::SmallSort;
 
 use super::super::findings::Findings;

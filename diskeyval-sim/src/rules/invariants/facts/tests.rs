@@ -5,7 +5,7 @@ mod members;
 mod recoveries;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::{self, Belief, Claim};
+use diskeyval_proto::inspect::{self, Belief, Claim};
 
 use super::*;
 

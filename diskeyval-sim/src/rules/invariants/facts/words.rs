@@ -1,7 +1,7 @@
 //! Checks the messages between nodes: they contain nothing false, and no promise that is not durable yet.
 
 use diskeyval_core::EntryId;
-use diskeyval_core::inspect::Claim;
+use diskeyval_proto::inspect::Claim;
 
 use super::super::findings::Findings;
 use super::super::tree::Place;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use diskeyval_core::inspect::operation::{
+use diskeyval_core::{Batch, BatchResult, Expect, Expiry, OpResult};
+use diskeyval_proto::inspect::operation::{
     Effect, LevelThree, Needs, Operation, has_predecessor, level_three, operations,
 };
-use diskeyval_core::{Batch, BatchResult, Expect, Expiry, OpResult};
 
 use super::expiry::Expiries;
 use super::{Sent, Store, WriteId};
@@ -233,9 +233,9 @@ fn carry_out(revision: u64, state: &State, effect: Effect, needs: &Needs) -> (Op
 mod tests {
     use core::time::Duration;
 
-    use diskeyval_core::inspect::What;
-    use diskeyval_core::inspect::state;
     use diskeyval_core::{Incarnation, NodeId, Op};
+    use diskeyval_proto::inspect::What;
+    use diskeyval_proto::inspect::state;
     use proptest::prelude::*;
 
     use super::super::{Decided, tests::store};

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use diskeyval_core::inspect::OfClient;
 use diskeyval_core::{Batch, Command, Expect, OpResult, Outcome};
+use diskeyval_proto::inspect::OfClient;
 
 use super::{Sent, Store, id_of};
 

@@ -3,8 +3,8 @@
 use core::hash::{Hash, Hasher};
 
 use bytes::Bytes;
-use diskeyval_core::inspect::operation::{Effect, operations};
 use diskeyval_core::{Batch, Command, Expiry};
+use diskeyval_proto::inspect::operation::{Effect, operations};
 use xxhash_rust::xxh3::Xxh3Default;
 
 /// All keys, values and times to live of a write. Conditions and leases are left out, since nodes rewrite them on the way to the log.

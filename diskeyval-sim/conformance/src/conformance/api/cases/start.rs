@@ -211,7 +211,7 @@ pub(super) fn commands_at_a_socket(fixture: &Fixture<'_>) {
     let path = fixture.dir("n1.sock");
     let config = fixture.config("n1").control(&path);
     let node = fixture.start(peer(config, "n2", port_of(&free())));
-    let stream = diskeyval_core::host::connect(path.as_ref()).expect("it listens");
+    let stream = diskeyval_host::connect(path.as_ref()).expect("it listens");
     let mut answers = BufReader::new(&stream).lines();
     let mut ask = |command: &str| {
         writeln!(&stream, "{command}").expect("it reads");
