@@ -249,6 +249,7 @@ const PRIVATE_NAMES: &[(&str, &[&str])] = &[
             "Files",
             "Link",
             "ForkGuard",
+            "NodeState",
             "PortWait",
             "assemble",
             "hooks",
