@@ -86,7 +86,7 @@ impl ClientEngine {
             is_instance: settings.instance.is_some(),
             process: settings.process,
             requests: PendingRequests::with(limits(), PAUSE, settings.name),
-            questions: Questions::new(key),
+            questions: Questions::new(key, settings.timeout),
             uplink: Uplink::new(settings.nodes, 0, settings.session_ttl, prng),
             cluster: None,
             refused: None,

@@ -193,6 +193,7 @@ pub enum Request {
     },
     /// Waits for updates of a range of keys, and returns at once if there are some after the position. Answered by
     /// [`Answer::Watched`], without an update when the time is over. To continue, ask again from the position in the answer.
+    /// With a time of zero, a client waits for its node's answer as for a read, and fails without one.
     Watch {
         /// The keys.
         range: KeyRange,

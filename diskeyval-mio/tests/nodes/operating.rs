@@ -208,6 +208,28 @@ fn typing_mistakes_change_nothing() {
 }
 
 #[test]
+fn changes_at_a_client_reports_the_updates_or_fails() {
+    let dev = Dev::start(&[]);
+    let now: serde_json::Value =
+        serde_json::from_str(&dev.ask("client", &["changes", "k", "now"])).expect("JSON");
+    let position = now["position"].as_str().expect("a position");
+    assert!(dev.ask("client", &["changes", "k", position]).contains("\"updates\":[]"));
+    dev.ask("client", &["set", "k", "new"]);
+    for seconds in [&[][..], &["0"], &["1"]] {
+        until("its node has the update", || {
+            dev.ask("client", &[&["changes", "k", position], seconds].concat()).contains("\"new\"")
+        });
+    }
+    dev.process.signal(Signal::STOP);
+    until("the nodes are frozen", || !dev.ctl(&["--timeout-ms", "200", "leader"]).status.success());
+    for seconds in ["0", "1"] {
+        let done =
+            dev.command("client", &["--timeout-ms", "200", "changes", "k", position, seconds]).output();
+        assert!(done.is_ok_and(|done| !done.status.success() && !text(&done.stdout).contains("updates")));
+    }
+}
+
+#[test]
 fn ctl_waits_for_a_slow_command_and_gives_up_on_a_frozen_node() {
     let dev = Dev::start(&[]);
     assert!(

@@ -55,11 +55,13 @@ pub(super) fn changes(
         None => node.position(&range)?,
     };
     let watched = loop {
-        let watched = node.watched(range.clone(), after, within.min(CALLER_POLL_INTERVAL))?;
-        within = within.saturating_sub(CALLER_POLL_INTERVAL);
+        // The last request does not wait. Only such a request fails at a client that reaches no node.
+        let wait = within.min(CALLER_POLL_INTERVAL);
+        let watched = node.watched(range.clone(), after, wait)?;
+        within -= wait;
         match &watched {
             Watched::Updates { updates, position }
-                if updates.is_empty() && !within.is_zero() && is_caller_waiting() =>
+                if updates.is_empty() && !wait.is_zero() && is_caller_waiting() =>
             {
                 after = *position;
             }

@@ -37,6 +37,8 @@ const PAGE_WITHIN: Duration = Duration::from_secs(10);
 #[derive(Clone, Debug, Hash)]
 pub(super) struct Questions {
     now: Instant,
+    /// The time limit of a watch that does not wait.
+    timeout: Duration,
     /// The present connection, or the last one.
     connection: Connection,
     /// The version of its messages.
@@ -84,6 +86,8 @@ struct Watch {
     range: KeyRange,
     after: Position,
     with_keys: bool,
+    /// Whether the node waits for news. Otherwise it answers at once with the updates that it has, as for a read.
+    waits: bool,
 }
 
 /// A scan that is read to its end, and what was found so far.
@@ -166,9 +170,9 @@ impl What {
         }
     }
 
-    /// Returns `true` if a node can answer at once. A watch waits for news.
+    /// Returns `true` if a node can answer at once.
     fn is_read(&self) -> bool {
-        !matches!(self, What::Watch(_))
+        !matches!(self, What::Watch(Watch { waits: true, .. }))
     }
 
     /// Returns `true` for a linearizable read and for a lease read.
@@ -192,14 +196,15 @@ impl What {
         }
     }
 
-    /// Returns the answer when the time is over. A watch has seen nothing then, which is no error. If it was reading the keys after
-    /// a gap, the next request finds the gap again.
+    /// Returns the answer when the time is over. A watch that waits has seen nothing then, which is no error. If it was reading the
+    /// keys after a gap, the next request finds the gap again.
     fn expired(self, refusal: &Refusal) -> Answer {
         if matches!(self, What::Gap(..)) && is(Mutant::GapEndsTheWatch) {
             return self.failed()(refusal.clone().into());
         }
         match self {
-            What::Watch(Watch { after, .. }) | What::Gap(Watch { after, .. }, _) => {
+            What::Watch(Watch { after, waits: true, .. })
+            | What::Gap(Watch { after, waits: true, .. }, _) => {
                 Answer::Watched(Ok(Watched::Updates { updates: Vec::new(), position: after }))
             }
             what => what.failed()(refusal.clone().into()),
@@ -279,9 +284,10 @@ fn page(scan: &Scan, reply: ClientReply, connection: Connection) -> Option<Page>
 }
 
 impl Questions {
-    pub(super) fn new(client: ClientKey) -> Questions {
+    pub(super) fn new(client: ClientKey, timeout: Duration) -> Questions {
         Questions {
             now: Instant::ZERO,
+            timeout,
             connection: Connection::none_of(client),
             version: 0,
             open: BTreeMap::new(),
@@ -313,7 +319,7 @@ impl Questions {
         &mut self,
         ticket: Ticket,
         request: Request,
-        deadline: Instant,
+        mut deadline: Instant,
         requests: &mut PendingRequests,
     ) -> Result<(), Request> {
         let what = match request {
@@ -330,7 +336,13 @@ impl Questions {
             },
             Request::ViewWith { read } => What::View(AllPages::new(KeyRange::all().into(), read)),
             Request::ViewOf { range, read } => What::View(AllPages::new(range.into(), read)),
-            Request::Watch { range, after, with_keys } => What::Watch(Watch { range, after, with_keys }),
+            Request::Watch { range, after, with_keys } => {
+                let waits = deadline > self.now;
+                if !waits {
+                    deadline = self.now + self.timeout;
+                }
+                What::Watch(Watch { range, after, with_keys, waits })
+            }
             Request::Status => What::Status,
             Request::LookUp(mut keys, read) => {
                 let mut bytes = 0;
@@ -423,9 +435,13 @@ impl Questions {
                     continue;
                 }
                 let left = question.deadline.since(self.now);
-                // The answer to a watch without updates has to arrive in time, too: it moves the position on.
-                let early = if question.what.is_read() { Duration::ZERO } else { (left / 2).min(WAY_BACK) };
-                return Some((number, millis(left - early), what));
+                let at_node = match question.what {
+                    What::Watch(Watch { waits: false, .. }) => Duration::ZERO,
+                    // The answer to a watch without updates has to arrive in time, too: it moves the position on.
+                    What::Watch(_) => left - (left / 2).min(WAY_BACK),
+                    _ => left,
+                };
+                return Some((number, millis(at_node), what));
             }
             if question.what.begins_again() {
                 self.to_send.push_front(number);

@@ -524,6 +524,38 @@ fn a_watch_continues_at_the_next_node_or_reports_a_gap() {
 }
 
 #[test]
+fn a_watch_that_does_not_wait_gets_the_updates_or_fails() {
+    let mut cluster = web();
+    let Answer::Viewed(Ok(view)) =
+        cluster.answer(Request::ViewOf { range: KeyRange::prefix("k"), read: Read::Linearizable })
+    else {
+        panic!()
+    };
+    let count = |cluster: &mut Cluster, budget| {
+        cluster.tickets += 1;
+        let (ticket, began) = (Ticket(cluster.tickets), cluster.world.now);
+        let request =
+            Request::Watch { range: KeyRange::prefix("k"), after: view.position(), with_keys: false };
+        cluster.inbox.push(Input::Ask { ticket, request, budget });
+        match cluster.answer_to(ticket) {
+            Answer::Watched(Ok(Watched::Updates { updates, .. })) => {
+                assert!(cluster.world.now <= began + budget + 10 * STEP, "the node does not wait");
+                Some(updates.len())
+            }
+            Answer::Watched(Err(_)) => None,
+            other => panic!("{other:?}"),
+        }
+    };
+    assert_eq!(count(&mut cluster, Duration::ZERO), Some(0));
+    assert!(cluster.batch(Op::set("k", "1")).is_ok());
+    assert_eq!(count(&mut cluster, Duration::ZERO), Some(1));
+    cluster.is_unreachable = true;
+    cluster.cut();
+    assert_eq!(count(&mut cluster, Duration::ZERO), None);
+    assert_eq!(count(&mut cluster, WITHIN), Some(0), "a watcher outlasts an outage");
+}
+
+#[test]
 fn leases_are_kept_alive_across_nodes() {
     let mut cluster = web();
     let ttl = Duration::from_secs(3);

@@ -244,6 +244,7 @@ impl ClientConfig {
             name: NodeId::new(&self.name)?,
             instance: self.instance.clone(),
             process: None,
+            timeout: self.timeout,
             nodes: self.nodes.clone(),
             session_ttl,
         })
@@ -260,6 +261,7 @@ pub struct ClientSettings {
     pub(crate) nodes: Vec<Address>,
     /// How long the cluster remembers the writes of a client from which nothing is heard.
     pub(crate) session_ttl: Duration,
+    pub(crate) timeout: Duration,
 }
 
 impl ClientSettings {
