@@ -42,6 +42,25 @@ fn undo(node: &mut Node, arguments: &str) -> Value {
 }
 
 #[test]
+fn small_edits_of_a_large_value_leave_the_history_of_other_keys() {
+    let ([port], mut node) = (ports(), diskeyval());
+    node.args(["node", "--alone", "--proposal-timeout-ms", "60s", "--history-bytes", "1Mi"]);
+    let mut node = Node::of(node.args(["--redis", &format!("127.0.0.1:{port}")]));
+    let before = write(&mut node, &["set p/a 1"]);
+    let mut stream = connect(port).expect("it listens");
+    assert_eq!(ask(&mut stream, "SETRANGE large 199999 v").ok().as_deref(), Some(":200000"));
+    let deleted = write(&mut node, &["delete p/a"]);
+    (0..20).for_each(|_| _ = write(&mut node, &["expire large 3600"]));
+    let refreshes = node.json(&format!("changes large {deleted}"));
+    assert!(refreshes["updates"].is_array(), "refreshes share one value");
+
+    (0..20)
+        .for_each(|_| assert!(ask(&mut stream, "APPEND large v").is_ok_and(|reply| reply.starts_with(':'))));
+    assert_eq!(node.json(&format!("changes large {deleted}"))["gap"], true, "twenty versions do not fit");
+    assert_eq!(undo(&mut node, &format!("p/ {before}")), json!({"restored": ["p/a"]}));
+}
+
+#[test]
 fn later_writes_stay_unless_they_are_to_be_overwritten() {
     let mut node = alone();
     let before = write(&mut node, &["set p/a 1", "set p/b 2"]);

@@ -51,6 +51,8 @@ struct Found {
     bytes: usize,
     /// The updates after this revision do not fit.
     full_at: Option<u64>,
+    /// One of the updates has given up its values.
+    has_gap: bool,
 }
 
 impl Watches {
@@ -132,12 +134,14 @@ impl Watches {
         let mut found = BTreeMap::new();
         self.steps += self.search(&late, count, (from, compared), &mut found);
         self.steps += self.search(&self.index, self.waiting.len(), (compared, applied), &mut found);
-        for (ticket, Found { updates, full_at, .. }) in found {
+        for (ticket, Found { updates, full_at, has_gap, .. }) in found {
             let position = Position::new(kv.cluster(), full_at.unwrap_or(applied));
-            answers.push(
-                self.take_gap(ticket, compared, kv)
-                    .unwrap_or((ticket, Watched::Updates { updates, position })),
-            );
+            let watched = if has_gap {
+                Watched::Gap { view: kv.view() }
+            } else {
+                Watched::Updates { updates, position }
+            };
+            answers.push(self.take_gap(ticket, compared, kv).unwrap_or((ticket, watched)));
             self.remove(ticket);
         }
         answers
@@ -171,7 +175,10 @@ impl Watches {
                 if self.waiting.get(&ticket).is_some_and(|watch| watch.after.revision() < revision)
                     && let found @ Found { full_at: None, .. } = found.entry(ticket).or_default()
                 {
-                    found.add(update.get_or_insert_with(&read));
+                    match update.get_or_insert_with(&read) {
+                        Some(update) => found.add(update),
+                        None => (found.has_gap, found.full_at) = (true, Some(revision)),
+                    }
                     with_room -= usize::from(found.full_at.is_some());
                 }
             });
