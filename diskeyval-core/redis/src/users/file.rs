@@ -85,8 +85,7 @@ fn add_word(user: &mut User, word: &str) -> Result<(), String> {
         );
     }
     match what {
-        // Earlier releases took the quotes for a part of the password.
-        "password" => user.passwords.extend([text, given].map(String::from)),
+        "password" => user.passwords.push(text.into()),
         "read" | "write" => {
             check_prefix(text, given)?;
             user.rights.push((text.to_string(), what == "write"));
@@ -151,11 +150,13 @@ mod tests {
 
     #[test]
     fn quotes_and_comments_work_as_in_a_shell() {
-        let text =
-            "'web' write=\"a b:\" read='c,d' password=\"two words\" password='$X' password=a#\"b # read";
+        let text = "'web' write=\"a b:\" read='c,d' password=\"two words\" password='$X' password=a#\"b password='\"in quotes\"' # read";
         let users = Users::parse(text).expect("a good line");
-        for password in ["two words", "\"two words\"", "$X", "a#\"b"] {
+        for password in ["two words", "$X", "a#\"b", "\"in quotes\""] {
             assert!(users.find(b"web", password.as_bytes()).is_some(), "{password}");
+        }
+        for password in ["\"two words\"", "'$X'", "in quotes"] {
+            assert!(users.find(b"web", password.as_bytes()).is_none(), "{password}");
         }
         assert_eq!(
             users.get("web").map(|user| user.prefixes(false)),
