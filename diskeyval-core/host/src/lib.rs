@@ -76,4 +76,4 @@ pub use ports::control::{Control, ControlStream, TRY_AGAIN, connect};
 pub use ports::monitor::{Monitor, Observe, openmetrics};
 #[cfg(feature = "inspect")]
 pub use ports::redis::{LocalRedis, SimulatedRedis};
-pub use ports::redis::{PortWait, RedisPort, ServeRedis};
+pub use ports::redis::{PortWait, RedisPort};

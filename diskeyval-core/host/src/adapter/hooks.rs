@@ -69,10 +69,10 @@ pub fn serve_ports(
     wait: impl FnMut(&mut PortWait) -> io::Result<()> + Send + 'static,
 ) -> Result<(), StartError> {
     ports.redis.iter().for_each(|redis| redis.reload_with(handle));
+    ports.redis.as_ref().map_or(Ok(()), |redis| redis.serve(handle.clone(), wait))?;
     let handle = handle.clone();
     let node = move || Some(handle.clone());
     ports.control.as_ref().map_or(Ok(()), |control| control.serve(node.clone()))?;
-    ports.redis.as_ref().map_or(Ok(()), |redis| redis.serve_with(node.clone(), wait))?;
     ports.monitor.as_ref().map_or(Ok(()), |monitor| monitor.serve(node))
 }
 

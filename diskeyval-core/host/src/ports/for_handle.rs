@@ -1,43 +1,15 @@
 //! What the Redis port and the monitor need of a node, for a handle. The monitor calls from threads that may block.
 
-use std::future::Future;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{JournalPage, JournalScope};
-use diskeyval_proto::{
-    Answer, Batch, BatchResult, Error, KeyRange, Metrics, Position, Read, Refusal, Request, Status, View,
-    Watched,
-};
+use diskeyval_proto::{Answer, Error, Metrics, Refusal, Request, Status};
 
 use super::monitor::{self, Observe};
-use super::redis::ServeRedis;
 use crate::api::handle::{Handle, Pending, wait};
 
 /// The time limit of one request for updates.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
-
-impl<N: AsRef<Handle>> ServeRedis for N {
-    fn submit_view(&self, read: Read) -> impl Future<Output = Result<View, Error>> + Send + 'static {
-        let node = self.as_ref().unmeasured();
-        // A node that is still loading serves the keys that it has.
-        if read == Read::Local { node.view_so_far() } else { node.view_with(read) }
-    }
-
-    fn submit_batch(
-        &self,
-        batch: Batch,
-    ) -> impl Future<Output = Result<BatchResult, Error>> + Send + 'static {
-        self.as_ref().unmeasured().batch(batch)
-    }
-
-    fn submit_watch(&self, after: Position) -> impl Future<Output = Result<Watched, Error>> + Send + 'static {
-        self.as_ref().with_timeout(WATCH_TIMEOUT).watched(KeyRange::all(), after)
-    }
-
-    fn redis_handle(&self) -> Option<&Handle> {
-        Some(self.as_ref())
-    }
-}
 
 impl<N: AsRef<Handle>> Observe for N {
     fn ready(&self) -> bool {

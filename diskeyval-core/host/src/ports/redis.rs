@@ -11,14 +11,13 @@ mod wait;
 mod wakeup;
 
 use std::fmt;
-use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 
 use diskeyval_proto::internal::{LimitsExt, RedisExt, millis};
-use diskeyval_proto::{Address, Batch, BatchResult, Config, Error, Position, Read, Redis, View, Watched};
+use diskeyval_proto::{Address, Config, Read, Redis};
 use diskeyval_redis::{SCRIPT_STACK, Server, Settings};
 
 use crate::api::handle::Handle;
@@ -36,22 +35,6 @@ use listener::Sockets;
 pub use simulated::SimulatedRedis;
 pub use wait::PortWait;
 use wakeup::Wakeup;
-
-/// A node that serves Redis clients. The methods correspond to those of an adapter's `Node`.
-pub trait ServeRedis {
-    /// Returns all keys with the consistency of `read`.
-    fn submit_view(&self, read: Read) -> impl Future<Output = Result<View, Error>> + Send + 'static;
-    /// Carries out a batch.
-    fn submit_batch(&self, batch: Batch)
-    -> impl Future<Output = Result<BatchResult, Error>> + Send + 'static;
-    /// Waits for updates of all keys after a position.
-    fn submit_watch(&self, after: Position) -> impl Future<Output = Result<Watched, Error>> + Send + 'static;
-    /// Returns the handle of the node. Without one, subscribers are served by watches, and no failure of a member is announced.
-    #[doc(hidden)]
-    fn redis_handle(&self) -> Option<&Handle> {
-        None
-    }
-}
 
 /// The port for Redis clients. Dropping it closes the port and all connections.
 pub struct RedisPort {
@@ -147,22 +130,13 @@ impl RedisPort {
         node.link().inbox.redis_files.get_or_init(|| self.files.clone());
     }
 
-    /// Starts to serve clients. `node` returns `None` once the node has ended.
+    /// Starts to serve the clients of a node. Between two turns the thread calls `wait`, which polls for the events of the next turn.
     ///
     /// # Errors
     /// [`StartError::Io`]: the operating system cannot create a thread.
-    pub fn serve<N: ServeRedis>(
+    pub(crate) fn serve(
         &self,
-        node: impl Fn() -> Option<N> + Send + 'static,
-    ) -> Result<(), StartError> {
-        self.serve_with(node, PortWait::block)
-    }
-
-    /// The same, but between two turns the thread calls `wait`, which polls for the events of the next turn.
-    #[doc(hidden)]
-    pub fn serve_with<N: ServeRedis>(
-        &self,
-        node: impl Fn() -> Option<N> + Send + 'static,
+        node: Handle,
         wait: impl FnMut(&mut PortWait) -> std::io::Result<()> + Send + 'static,
     ) -> Result<(), StartError> {
         let mut state = lock(&self.state);
@@ -173,7 +147,7 @@ impl RedisPort {
                 let watcher = thread::Builder::new().name(format!("{}-files", self.name));
                 watcher.spawn(move || files.watch(&stopped)).map_err(cannot_serve)?;
             }
-            let serve = move || listener::serve(sockets, *server, accept_errors, node, wait);
+            let serve = move || listener::serve(sockets, *server, accept_errors, &node, wait);
             let thread = thread::Builder::new().name(self.name.clone()).stack_size(SCRIPT_STACK);
             *state = State::Serving(thread.spawn(serve).map_err(cannot_serve)?, stop);
         }

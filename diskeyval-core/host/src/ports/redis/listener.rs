@@ -19,12 +19,12 @@ use mio::{Interest, Registry, Token};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::{ServerConfig, ServerConnection};
 
-use super::ServeRedis;
 use super::credentials::Credentials;
-use super::node::{Pending, Requests};
+use super::node::{Pending, send};
 use super::stream::Stream;
 use super::wait::PortWait;
 use super::wakeup::Wakeup;
+use crate::api::handle::Handle;
 use crate::clock::{Clock, since_1970};
 use crate::error::io_error_text;
 use crate::log::{self, warn};
@@ -74,7 +74,6 @@ struct Listener {
     listeners: Vec<TcpListener>,
     server: Server,
     wakeup: Arc<Wakeup>,
-    requests: Requests,
     clients: HashMap<ClientId, Client, BuildIdHasher>,
     /// The clients that may have sent something.
     readable: Vec<ClientId>,
@@ -140,35 +139,29 @@ impl Wake for DirectReply {
     }
 }
 
-/// Serves clients until the port is closed or the node ends. `node` returns the node while it runs.
-pub(super) fn serve<N: ServeRedis>(
+/// Serves clients until the port is closed.
+pub(super) fn serve(
     Sockets { poll, listeners, wakeup }: Sockets,
     server: Server,
     accept_errors: AcceptErrors,
-    node: impl Fn() -> Option<N>,
+    node: &Handle,
     mut wait_for_events: impl FnMut(&mut PortWait) -> io::Result<()>,
 ) {
     let listener = Listener::new(listeners, wakeup.clone(), server, accept_errors);
-    let mut troubles = Arc::<Troubles>::default();
-    if let Some(link) = node().as_ref().and_then(N::redis_handle).map(|handle| handle.link()) {
-        troubles = link.inbox.troubles.clone();
-        lock(&listener).accept_errors.count_in(troubles.clone());
-        lock(&listener).load = link.inbox.redis_load.clone();
-        let listener = Arc::downgrade(&listener);
-        link.redis_callers.get_or_init(|| {
-            Box::new(move || {
-                listener.upgrade().map(|listener| lock(&listener).server.callers()).unwrap_or_default()
-            })
-        });
-    }
+    let (link, weak) = (node.link(), Arc::downgrade(&listener));
+    lock(&listener).accept_errors.count_in(link.inbox.troubles.clone());
+    lock(&listener).load = link.inbox.redis_load.clone();
+    link.redis_callers.get_or_init(|| {
+        Box::new(move || weak.upgrade().map(|listener| lock(&listener).server.callers()).unwrap_or_default())
+    });
     let (mut wait, mut buffer) = (PortWait::new(poll, wakeup.clone()), vec![0; READ_BYTES]);
-    report_early_end(&troubles, || {
+    report_early_end(&link.inbox.troubles, || {
         loop {
             wait_for_events(&mut wait)?;
             if wakeup.is_closed() {
                 return Ok(());
             }
-            lock(&listener).turn(&mut wait, &mut buffer, &node);
+            lock(&listener).turn(&mut wait, &mut buffer, node);
         }
     });
     // The node's thread may hold the last reference, and the sockets must be closed when this thread ends.
@@ -207,7 +200,6 @@ impl Listener {
                 listeners,
                 server,
                 wakeup,
-                requests: Requests::default(),
                 clients: HashMap::default(),
                 readable: Vec::new(),
                 writable: Vec::new(),
@@ -225,14 +217,14 @@ impl Listener {
     }
 
     /// Handles the events of one poll, and prepares the next wait.
-    fn turn<N: ServeRedis>(&mut self, wait: &mut PortWait, buffer: &mut [u8], node: impl Fn() -> Option<N>) {
+    fn turn(&mut self, wait: &mut PortWait, buffer: &mut [u8], node: &Handle) {
         if let Some(credentials) = self.wakeup.take_credentials() {
             self.use_credentials(credentials, buffer);
         }
         let now = self.clock.now();
         self.server.set_time(now, since_1970());
         if wait.events.iter().any(|event| event.token() == LISTENER) {
-            self.stop_listening_if_node_ends(&node);
+            self.stop_listening_if_node_ends(node);
         }
         self.note_events(wait, now);
         if self.server.was_paused() {
@@ -241,7 +233,7 @@ impl Listener {
         wait.clients = self.readable.len();
         self.read(buffer);
         self.poll_answers();
-        wait.requests = self.send_requests(&node);
+        wait.requests = self.send_requests(node);
         self.server.end_measurements(&mut lock(&self.load).0, true);
         self.writable.extend(self.server.take_answered());
         self.writable.sort_unstable();
@@ -249,7 +241,7 @@ impl Listener {
         // Writing may unblock further requests of a client. They run in the next turn, after other clients were read.
         for id in std::mem::take(&mut self.writable) {
             if self.write(id) && self.server.has_ended(id) {
-                self.stop_listening_if_node_ends(&node);
+                self.stop_listening_if_node_ends(node);
                 self.close(id, buffer);
             }
         }
@@ -280,8 +272,8 @@ impl Listener {
 
     /// Closes the listeners once the node refuses all calls. Libraries try again after a refused connection, but not after a refused
     /// call. So this comes before a client is accepted, and before one is disconnected.
-    fn stop_listening_if_node_ends<N: ServeRedis>(&mut self, node: impl Fn() -> Option<N>) {
-        if node().as_ref().and_then(N::redis_handle).is_some_and(|handle| handle.link().inbox.is_stopping()) {
+    fn stop_listening_if_node_ends(&mut self, node: &Handle) {
+        if node.link().inbox.is_stopping() {
             self.listeners.clear();
         }
     }
@@ -524,32 +516,23 @@ impl Listener {
     }
 
     /// Sends the next requests to the node. Returns how many wait for its driver.
-    fn send_requests<N: ServeRedis>(&mut self, node: impl Fn() -> Option<N>) -> usize {
+    fn send_requests(&mut self, node: &Handle) -> usize {
         let asks = self.server.work();
-        if asks.is_empty() {
-            return 0;
-        }
-        let Some(node) = node() else {
-            // The node has ended, so the port closes.
-            self.wakeup.close();
-            return 0;
-        };
         let mut waiting = 0;
         for (number, ask) in asks {
             if let Ask::Run(job) = ask {
                 self.run_job(number, *job);
                 continue;
             }
-            // Only the futures of a handle are known to hold no lock when they wake.
             let waker = match &ask {
-                Ask::Batch(batch) if batch.len() == 1 && node.redis_handle().is_some() => {
+                Ask::Batch(batch) if batch.len() == 1 => {
                     let (listener, wakeup) = (self.itself.clone(), self.wakeup.clone());
                     Waker::from(Arc::new(DirectReply { request: number, listener, wakeup }))
                 }
                 _ => Waker::from(self.wakeup.clone()),
             };
             let requests = if let Ask::Batch(batch) = &ask { batch.len() } else { 1 };
-            let mut pending = self.requests.send(&node, ask);
+            let mut pending = send(node, ask);
             match pending.as_mut().poll(&mut Context::from_waker(&waker)) {
                 Poll::Ready(answer) => self.server.answered(number, answer),
                 Poll::Pending => {

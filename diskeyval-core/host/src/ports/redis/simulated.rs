@@ -7,7 +7,7 @@ use std::time::Duration;
 use diskeyval_proto::Instant;
 use diskeyval_redis::{ClientId, Clock, Endpoints, RequestId, Server, Settings};
 
-use super::node::{Pending, Requests};
+use super::node::{Pending, send};
 use crate::api::handle::{Handle, Sleep};
 
 /// The time limit of a request.
@@ -17,7 +17,6 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 pub struct SimulatedRedis {
     server: Server,
     node: Handle,
-    requests: Requests,
     pending: Vec<(RequestId, Pending)>,
     /// Wakes the task when the server has to go on.
     pause: Option<Sleep>,
@@ -50,7 +49,6 @@ impl SimulatedRedis {
         SimulatedRedis {
             server: Server::new(settings, REQUEST_TIMEOUT, now, 1),
             node,
-            requests: Requests::default(),
             pending: Vec::new(),
             pause: None,
         }
@@ -104,8 +102,7 @@ impl SimulatedRedis {
                 self.pause.take_if(|pause| pause.as_mut().poll(context).is_ready());
                 return;
             }
-            self.pending
-                .extend(asks.into_iter().map(|(number, ask)| (number, self.requests.send(&self.node, ask))));
+            self.pending.extend(asks.into_iter().map(|(number, ask)| (number, send(&self.node, ask))));
         }
     }
 
