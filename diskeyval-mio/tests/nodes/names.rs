@@ -8,13 +8,18 @@ use std::{env, fs, thread};
 use diskeyval_mio::{Client, ClientConfig, Config, Node};
 use smol::block_on;
 
-use crate::common::{PATIENCE, Scratch, ports, skipped, text};
+use crate::common::{PATIENCE, Scratch, ports, skipped, text, until};
 use crate::discovery::secret;
 
 const INSIDE: &str = "HAS_OWN_HOSTS_FILE";
 
 /// Runs the body of a test in a process that sees these lines in `/etc/hosts`.
 fn with_hosts(lines: &str, body: impl FnOnce()) {
+    with_network(lines, &[], body);
+}
+
+/// The same. With `addresses`, the process has a network of its own, which has only these and loopback.
+fn with_network(lines: &str, addresses: &[&str], body: impl FnOnce()) {
     if env::var_os(INSIDE).is_some() {
         return body();
     }
@@ -22,7 +27,16 @@ fn with_hosts(lines: &str, body: impl FnOnce()) {
     fs::write(dir.file("hosts"), lines).expect("a file");
     let inside = || {
         let mut unshare = Command::new("unshare");
-        unshare.args(["-rm", "sh", "-c", r#"mount --bind "$0" /etc/hosts && exec "$@""#, &dir.file("hosts")]);
+        let add = |address: &&str| format!("ip link set lo up && ip address add {address} dev lo && ");
+        let script =
+            String::from_iter(addresses.iter().map(add)) + r#"mount --bind "$0" /etc/hosts && exec "$@""#;
+        unshare.args([
+            if addresses.is_empty() { "-rm" } else { "-rmn" },
+            "sh",
+            "-c",
+            &script,
+            &dir.file("hosts"),
+        ]);
         unshare
     };
     if !inside().arg("true").output().is_ok_and(|done| done.status.success()) {
@@ -59,17 +73,37 @@ fn clients_of_both_adapters_find_the_one_address_of_fifty_that_serves() {
 #[test]
 fn replicas_found_a_cluster_at_a_name_with_both_families() {
     with_hosts("127.0.0.1 both.test\n::1 both.test\n", || {
-        let (ports, secret) = (ports::<3>(), secret());
-        let names = ports.map(|port| format!("both.test:{port}")).join(",");
-        let nodes = ports.map(|port| {
-            let mut config = Config::discover(&names)
-                .expect("names")
-                .listen("both.test", port)
-                .secret(&secret)
-                .bootstrap();
-            config.founding_grace = Duration::from_millis(100);
-            Node::start(config).expect("it starts")
-        });
+        let nodes = replicas_on("both.test");
         nodes.iter().for_each(|node| node.wait_serving(PATIENCE).expect("it serves"));
+    });
+}
+
+/// Starts three replicas that listen on `host`, under the name `both.test`.
+fn replicas_on(host: &str) -> [Node; 3] {
+    let (ports, secret) = (ports::<3>(), secret());
+    let names = ports.map(|port| format!("both.test:{port}")).join(",");
+    ports.map(|port| {
+        let mut config =
+            Config::discover(&names).expect("names").listen(host, port).secret(&secret).bootstrap();
+        config.founding_grace = Duration::from_millis(100);
+        Node::start(config).expect("it starts")
+    })
+}
+
+#[test]
+fn replicas_without_ipv6_bootstrap_over_ipv4() {
+    with_network("10.9.0.1 both.test\nfd00:9::1 both.test\n", &["10.9.0.1"], || {
+        replicas_on("::").iter().for_each(|node| node.wait_serving(PATIENCE).expect("it serves"));
+    });
+}
+
+#[test]
+fn a_silent_address_of_a_family_with_a_route_blocks_and_the_named_remedy_works() {
+    let lines = "10.9.0.1 both.test\nfd00:9::1 both.test\nfd00:9::2 both.test\n";
+    with_network(lines, &["10.9.0.1", "fd00:9::1"], || {
+        let blocked = replicas_on("::");
+        until("the remedy is named", || format!("{:?}", blocked[0].status()).contains("`--listen 0.0.0.0:"));
+        drop(blocked);
+        replicas_on("0.0.0.0").iter().for_each(|node| node.wait_serving(PATIENCE).expect("it serves"));
     });
 }

@@ -111,7 +111,10 @@ fn resolve_all(
     let (mut found, mut trouble) = (Vec::new(), None);
     for name in names {
         match resolve(name) {
-            Ok(answers) => found.extend(of_own_family(without_loopback(answers), own)),
+            Ok(answers) => {
+                found
+                    .extend(of_routed_family(of_own_family(without_loopback(answers), own), &source_towards));
+            }
             Err(error) => {
                 let (host, error) = (name.host(), io_error_text(&error));
                 trouble = Some(format!(
@@ -127,7 +130,7 @@ fn resolve_all(
     if found.iter().any(is_own_alias) && (has_remote || trouble.is_some()) {
         found.retain(|address| !is_own_alias(address));
         let reached_at = match own.ip().is_unspecified() {
-            true => found.iter().filter(|address| !is_loopback(address)).find_map(source_towards),
+            true => found.iter().filter(|address| !is_loopback(address)).find_map(&source_towards),
             false => Some(own.ip()),
         };
         found.extend(reached_at.map(|ip| SocketAddr::new(ip, own.port())));
@@ -174,8 +177,26 @@ pub(crate) fn without_loopback(answers: Vec<SocketAddr>) -> Vec<SocketAddr> {
 /// Of a name with both families, keeps the one on which this node listens. The other replicas listen in the same way, so their
 /// addresses of the other family would look like replicas that are down.
 fn of_own_family(answers: Vec<SocketAddr>, own: SocketAddr) -> Vec<SocketAddr> {
-    let is_v4 = |address: &SocketAddr| address.ip().to_canonical().is_ipv4();
     prefer(answers, |address| own.ip() == Ipv6Addr::UNSPECIFIED || is_v4(address) == is_v4(&own))
+}
+
+/// Of a name with both families, drops the one in which this machine has no route to any address, as when IPv6 is off. A single
+/// address without a route stays, since it may be a member.
+fn of_routed_family(
+    answers: Vec<SocketAddr>,
+    source_towards: impl Fn(&SocketAddr) -> Option<IpAddr>,
+) -> Vec<SocketAddr> {
+    if answers.iter().all(is_v4) || !answers.iter().any(is_v4) {
+        return answers;
+    }
+    let is_routed =
+        |v4| answers.iter().any(|address| is_v4(address) == v4 && source_towards(address).is_some());
+    let (has_v4, has_v6) = (is_routed(true), is_routed(false));
+    prefer(answers, |address| if is_v4(address) { has_v4 } else { has_v6 })
+}
+
+fn is_v4(address: &SocketAddr) -> bool {
+    address.ip().to_canonical().is_ipv4()
 }
 
 /// Returns the address from which this machine reaches another one. Sends nothing.
@@ -200,6 +221,11 @@ mod tests {
 
     /// Returns the hosts that a node finds. `answers` has the addresses of each name, with `|` between the names.
     fn found(listens: &str, answers: &str) -> String {
+        found_without(listens, answers, "")
+    }
+
+    /// The same, on a machine that has no route to some hosts.
+    fn found_without(listens: &str, answers: &str, unrouted: &str) -> String {
         let answers: Vec<&str> = answers.split('|').collect();
         let names: Vec<_> =
             (0..answers.len()).map(|nth| Address::new(&format!("h{nth}"), 1).expect("a name")).collect();
@@ -209,7 +235,9 @@ mod tests {
                 "" => Err(io::ErrorKind::NotFound.into()),
                 hosts => Ok(hosts.split(' ').map(at).collect()),
             };
-        let (addresses, trouble) = resolve_all(&names, at(listens), resolve, |_| "10.0.0.9".parse().ok());
+        let is_routed = |to: &SocketAddr| unrouted.split_whitespace().all(|host| at(host) != *to);
+        let source = |to: &SocketAddr| "10.0.0.9".parse().ok().filter(|_| is_routed(to));
+        let (addresses, trouble) = resolve_all(&names, at(listens), resolve, source);
         let hosts = addresses.iter().map(Address::host);
         hosts.chain(trouble.map(|_| "trouble")).collect::<Vec<_>>().join(" ")
     }
@@ -232,6 +260,18 @@ mod tests {
         assert_eq!(found("fd00::1", both), "fd00::1 fd00::2");
         assert_eq!(found("::1", "127.0.0.1 ::1"), "::1");
         assert_eq!(found("0.0.0.0", "10.0.0.1|fd00::2"), "10.0.0.1 fd00::2");
+    }
+
+    #[test]
+    fn a_family_without_any_route_is_ignored_but_no_single_address() {
+        let (both, all) = ("10.0.0.1 fd00::1 10.0.0.2 fd00::2", "10.0.0.1 10.0.0.2 fd00::1 fd00::2");
+        assert_eq!(found_without("::", both, "fd00::1 fd00::2"), "10.0.0.1 10.0.0.2");
+        assert_eq!(found_without("::", both, "10.0.0.1 10.0.0.2"), "fd00::1 fd00::2");
+        assert_eq!(found_without("::", both, "fd00::1 fd00::2 10.0.0.2"), "10.0.0.1 10.0.0.2");
+        assert_eq!(found_without("::", both, "fd00::2"), all);
+        assert_eq!(found_without("::", both, both), all);
+        // A host that has only the other family may have the data.
+        assert_eq!(found_without("::", "10.0.0.1|fd00::2", "fd00::2"), "10.0.0.1 fd00::2");
     }
 
     #[test]

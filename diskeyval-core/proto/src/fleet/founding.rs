@@ -195,6 +195,24 @@ impl Founding<'_> {
         self.replicas.answered().any(|(_, replica)| replica.probe.boot == self.own.boot)
     }
 
+    /// Says how to do without the family of a silent address, if enough replicas answer at all addresses of the other one. Only the
+    /// operator knows whether a filter causes the silence, or a member that is down.
+    fn other_family_than(&self, silent: &Address) -> Option<String> {
+        let is_v6 = |address: &Address| address.host().contains(':');
+        let others = self.replicas.targets.iter().filter(|(address, _)| is_v6(address) != is_v6(silent));
+        if others.clone().count() < self.voters || others.into_iter().any(|(_, other)| other.answer.is_err())
+        {
+            return None;
+        }
+        let (works, fails, host) =
+            if is_v6(silent) { ("IPv4", "IPv6", "0.0.0.0") } else { ("IPv6", "IPv4", "[ITS-IPV6-ADDRESS]") };
+        Some(format!(
+            "all {works} addresses answer. If {fails} is off or filtered, give each replica `--listen {host}:{}`, which ignores \
+             the {fails} addresses of a name that has both. Otherwise start the replica there",
+            silent.port()
+        ))
+    }
+
     /// Returns the replicas by their ids, if all are blank.
     fn blank_replicas(&self) -> Result<SmallMap<&NodeId, (&Address, &Replica)>, String> {
         if let Some(trouble) = &self.replicas.trouble {
@@ -214,6 +232,11 @@ impl Founding<'_> {
                     } else {
                         "; if that is this replica's own address, the network must let it reach itself"
                     };
+                    if let Some(remedy) = self.other_family_than(address) {
+                        return Err(format!(
+                            "{address} may belong to a cluster, and gives no answer ({why}), but {remedy}"
+                        ));
+                    }
                     return Err(format!(
                         "{address} may belong to a cluster, and gives no answer ({why}): every listed replica must run, with the \
                         same secret{own}"

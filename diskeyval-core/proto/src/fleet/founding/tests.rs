@@ -63,3 +63,34 @@ fn a_silent_address_may_be_the_own_one_until_that_has_answered() {
         assert!(why.contains("gives no answer") && why.contains("reach itself") == may_be_own, "{why}");
     }
 }
+
+#[test]
+fn a_silent_address_blocks_and_listen_is_named_only_if_the_other_family_works() {
+    let hosts = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "fd00::1", "fd00::2", "fd00::3"];
+    let ids = ["a", "b", "c"].map(|id| NodeId::new(id).expect("a name"));
+    for (silent, remedy) in [
+        // A firewall does not keep a replica from reaching itself.
+        (&hosts[4..], Some("`--listen 0.0.0.0:1`")),
+        (&hosts[3..], Some("`--listen 0.0.0.0:1`")),
+        (&hosts[1..3], Some("`--listen [ITS-IPV6-ADDRESS]:1`")),
+        (&hosts[2..], None),
+        (&["10.0.0.3", "fd00::3"], None),
+    ] {
+        let mut replicas = listing(0);
+        replicas.list(hosts.map(|host| Address::new(host, 1).expect("an address")).into(), None, at(0));
+        for now in (0..3).map(at) {
+            for (dial, to) in replicas.begin_probes(now, (7, &mut 0), |_| false) {
+                let nth = hosts.iter().position(|host| *host == to.host()).expect("a host") % 3;
+                let answer = (ids[nth].clone(), probe(nth as u128, ReplicaState::Blank), Default::default());
+                let answer = if silent.contains(&to.host()) { Err("silent".into()) } else { Ok(answer) };
+                replicas.end_probe(dial, answer, now);
+            }
+        }
+        let (id, own, grace) = (&ids[0], probe(0, ReplicaState::Blank), Duration::ZERO);
+        let founding =
+            Founding { id, own, replicas: &replicas, voters: 3, grace, is_one_address: false, now: at(2) };
+        let why = founding.check().expect_err("an address is silent");
+        assert_eq!(why.contains("--listen"), remedy.is_some(), "{why}");
+        assert!(why.contains(remedy.unwrap_or("every listed replica must run")), "{why}");
+    }
+}
