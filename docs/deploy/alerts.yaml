@@ -71,7 +71,7 @@ groups:
       - alert: DiskeyvalCertificateExpires
         expr: diskeyval_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}
-        annotations: {summary: "Renew the certificate."}
+        annotations: {summary: "Renew the certificate, or the intermediate that the log names."}
       - alert: DiskeyvalDiskErrors
         expr: increase(diskeyval_persistence_save_failures_total[10m]) + increase(diskeyval_persistence_load_failures_total[10m]) > 0
         labels: {severity: warning}

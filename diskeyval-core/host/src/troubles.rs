@@ -27,7 +27,9 @@ pub(crate) enum Trouble {
     Directory,
     /// The file of the secret, or a file of the node's certificates, cannot be used.
     CertificateFiles,
-    /// A file of the Redis port cannot be used.
+    /// A certificate that the node or a connected one needs has expired.
+    ExpiredCertificate,
+    /// A file of the Redis port cannot be used, or a certificate in it has expired.
     RedisFiles,
     /// The thread of the Redis port has ended while the node runs.
     RedisThread,
@@ -68,9 +70,11 @@ enum Counter {
 impl Trouble {
     fn class(self) -> Class {
         match self {
-            Trouble::Directory | Trouble::CertificateFiles | Trouble::RedisFiles | Trouble::RedisThread => {
-                Class::Lasting
-            }
+            Trouble::Directory
+            | Trouble::CertificateFiles
+            | Trouble::ExpiredCertificate
+            | Trouble::RedisFiles
+            | Trouble::RedisThread => Class::Lasting,
             Trouble::NoRoom => Class::Warning(Some(Counter::ConnectionsTurnedAway)),
             // The connection still waits, and is counted if it is refused later.
             Trouble::AcceptFailed => Class::Warning(None),

@@ -48,7 +48,10 @@ use crate::types::{
 };
 
 #[cfg(feature = "tls")]
-pub use crate::tls::validity::{check_dates, client_certificates, status as certificate_status};
+pub use crate::tls::{
+    port::{PortDates, check_client_cas, check_port},
+    validity::{CaDates, client_certificates, describe_expiry},
+};
 
 #[cfg(feature = "tls")]
 pub mod pem {

@@ -567,7 +567,7 @@ pub enum Event {
     /// A certificate expires soon or has expired. Reported once each when less than 30 days, 7 days and 1 day
     /// are left, and at the end. Drivers report this event, not the engine.
     CertExpires {
-        /// Name of the node, or `CA` and its subject.
+        /// Name of the node, `client` and its name, `CA` and its subject, or `intermediate SUBJECT of NAME`.
         whose: String,
         /// Whole days left, rounded down: -1 on the day after.
         days_left: i64,

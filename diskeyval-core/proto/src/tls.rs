@@ -20,6 +20,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use core::net::{IpAddr, Ipv4Addr};
+use core::time::Duration;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{ClientConfig, Resumption, verify_server_cert_signed_by_trust_anchor};
@@ -40,14 +41,18 @@ use crate::types::{Certificates, ConfigError, NodeId, Tls};
 
 mod explain;
 mod own;
+mod path;
 pub(crate) mod pem;
+pub(crate) mod port;
 #[cfg(all(test, any(feature = "ring", feature = "aws-lc-rs")))]
 mod tests;
 pub(crate) mod validity;
 
 use explain::TooMany;
 pub use explain::explain;
-use validity::not_after;
+use path::Search;
+pub use validity::ChainEnd;
+use validity::{CaDates, Parsed};
 
 /// ALPN protocol name, required on both sides, so that clients of other protocols are refused with a clear
 /// error. It does not change with the version of the protocol, which the hello messages negotiate.
@@ -91,8 +96,9 @@ pub struct Policy {
     client: Arc<ClientConfig>,
     dialler: Arc<VerifyClient>,
     listener: Arc<AcceptNodes>,
-    own_not_after: u64,
-    ca: Vec<(String, u64)>,
+    own_end: ChainEnd,
+    cas: Arc<[Parsed]>,
+    ca_dates: CaDates,
 }
 
 impl fmt::Debug for Policy {
@@ -171,35 +177,32 @@ impl Policy {
         }
     }
 
-    /// Returns the expiry dates of this node's certificate, of the CA certificates, and of the certificates
-    /// of connected nodes. `shown` has the `peer_certificates` of each open session. Uses the wall clock.
-    pub fn status<'c>(
-        &self,
-        shown: impl IntoIterator<Item = Option<&'c [CertificateDer<'c>]>>,
-    ) -> Certificates {
+    /// Returns when the certificates of a peer expire, which this policy has just accepted. Uses the wall clock.
+    pub fn end_of(&self, who: Identity, certificates: &[CertificateDer<'_>]) -> Option<ChainEnd> {
+        self.dialler.end_of(who, certificates, UnixTime::now().as_secs())
+    }
+
+    /// Returns the expiry dates of this node's chain, of the CA certificates, and of the chains of connected
+    /// nodes. `shown` has the [`end_of`](Policy::end_of) each open session. Uses the wall clock.
+    pub fn status<'c>(&self, shown: impl IntoIterator<Item = &'c ChainEnd>) -> Certificates {
         self.status_at(UnixTime::now().as_secs(), shown)
     }
 
-    fn status_at<'c>(
-        &self,
-        now: u64,
-        shown: impl IntoIterator<Item = Option<&'c [CertificateDer<'c>]>>,
-    ) -> Certificates {
-        let mut peers: SmallMap<NodeId, u64> = SmallMap::new();
-        for chain in shown {
-            let Some(certificate) = chain.and_then(<[_]>::first) else { continue };
-            if let (Ok(Identity::Node(id)), Some(end)) = (of_certificate(certificate), not_after(certificate))
-            {
+    fn status_at<'c>(&self, now: u64, shown: impl IntoIterator<Item = &'c ChainEnd>) -> Certificates {
+        let mut peers: SmallMap<&NodeId, &ChainEnd> = SmallMap::new();
+        for end in shown {
+            if let Identity::Node(id) = &end.who {
                 // A node can have two connections while one replaces the other. The later expiry date counts.
                 let known = peers.entry(id).or_insert(end);
-                *known = end.max(*known);
+                if end.not_after > known.not_after {
+                    *known = end;
+                }
             }
         }
-        let until = |name: String, not_after| validity::status(name, not_after, now);
         Certificates {
-            own: until(self.own.to_string(), self.own_not_after),
-            ca: self.ca.iter().map(|(name, not_after)| until(name.clone(), *not_after)).collect(),
-            peers: peers.into_iter().map(|(id, not_after)| until(id.to_string(), not_after)).collect(),
+            own: self.own_end.status(self.own.to_string(), now),
+            ca: self.ca_dates.status(now),
+            peers: peers.into_iter().map(|(id, end)| end.status(id.to_string(), now)).collect(),
         }
     }
 }
@@ -219,7 +222,7 @@ pub fn provider() -> CryptoProvider {
 struct Material {
     key: Arc<CertifiedKey>,
     roots: Arc<RootCertStore>,
-    ca: Vec<(String, u64)>,
+    cas: Vec<Parsed>,
     provider: Arc<CryptoProvider>,
 }
 
@@ -228,9 +231,9 @@ impl Material {
         let chain = pem::certificates(&tls.cert).map_err(|why| bad("cert", why))?;
         let key = pem::private_key(&tls.key).map_err(|why| bad("key", why))?;
         let mut roots = RootCertStore::empty();
-        let mut ca = Vec::new();
+        let mut cas = Vec::new();
         for (line, certificate) in pem::certificates(&tls.ca).map_err(|why| bad("ca", why))? {
-            ca.push((validity::subject(&certificate), not_after(&certificate).unwrap_or(0)));
+            cas.extend(Parsed::new(&certificate));
             roots.add(certificate).map_err(|error| {
                 let what = match &error {
                     Error::InvalidCertificate(error) => explain::certificate(error),
@@ -243,7 +246,7 @@ impl Material {
         let key = provider.key_provider.load_private_key(key).map_err(|_| bad("key", refusal))?;
         let key = CertifiedKey::new(chain.into_iter().map(|(_, certificate)| certificate).collect(), key);
         own::check_key(&key).map_err(|(part, why)| bad(part, why))?;
-        Ok(Material { key: Arc::new(key), roots: Arc::new(roots), ca, provider })
+        Ok(Material { key: Arc::new(key), roots: Arc::new(roots), cas, provider })
     }
 
     fn own_certificate(&self) -> Result<(&CertificateDer<'static>, &[CertificateDer<'static>]), ConfigError> {
@@ -275,23 +278,46 @@ impl Material {
     /// Checks whether a peer with the same CA certificates would accept our certificate.
     fn check_chain(&self, own: &Identity) -> Result<(), ConfigError> {
         let (certificate, intermediates) = self.own_certificate()?;
-        let now = UnixTime::now();
-        let is_short = few(intermediates);
-        let as_server = ParsedCertificate::try_from(certificate).and_then(|parsed| {
-            if matches!(own, Identity::Client(_)) {
-                return Ok(());
-            }
+        let Err(error) = self.verify(own, intermediates, None) else { return Ok(()) };
+        let first = Parsed::new(certificate).ok_or_else(|| bad("cert", error.to_string()))?;
+        let (others, now) = (Parsed::all(intermediates), UnixTime::now().as_secs());
+        let algorithms = self.provider.signature_verification_algorithms.all;
+        let path = Search { others: &others, cas: &self.cas, are_all_cas_known: true, algorithms, now }
+            .best_path(&first);
+        let verify = |intermediates: &[_], issuer: Option<&_>| self.verify(own, intermediates, issuer);
+        Err(bad("cert", own::explain_refusal(error, &path, verify)))
+    }
+
+    /// Verifies our certificate for each of its uses: against one issuer, or else against the trusted CAs.
+    fn verify(
+        &self,
+        own: &Identity,
+        intermediates: &[CertificateDer<'static>],
+        issuer: Option<&Parsed>,
+    ) -> Result<(), Error> {
+        few(intermediates)?;
+        let (certificate, now) = (self.key.end_entity_cert()?, UnixTime::now());
+        let mut roots = self.roots.clone();
+        if let Some(issuer) = issuer {
+            let mut only = RootCertStore::empty();
+            only.add(issuer.der.clone())?;
+            roots = Arc::new(only);
+        }
+        if matches!(own, Identity::Node(_)) {
+            let parsed = ParsedCertificate::try_from(certificate)?;
             let algorithms = self.provider.signature_verification_algorithms.all;
-            verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, algorithms)
-        });
-        let as_client = self.client_verifier()?.verify_client_cert(certificate, intermediates, now);
-        is_short.and(as_server).and(as_client.map(drop)).map_err(|error| match &error {
-            Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-                bad("cert", own::unknown_issuer(&self.key.cert))
-            }
-            Error::InvalidCertificate(error) => bad("cert", explain::certificate(error)),
-            error => bad("cert", error.to_string()),
-        })
+            verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, algorithms)?;
+        }
+        let verifier = WebPkiClientVerifier::builder_with_provider(roots, self.provider.clone()).build();
+        let verifier = verifier.map_err(|error| Error::General(error.to_string()))?;
+        verifier.verify_client_cert(certificate, intermediates, now).map(drop)
+    }
+
+    /// Returns the CA that ends last, of those that accept our certificate.
+    fn own_ca(&self, own: &Identity) -> Option<&Parsed> {
+        let intermediates = self.key.cert.get(1..)?;
+        let accepts = |ca: &&Parsed| self.cas.len() == 1 || self.verify(own, intermediates, Some(ca)).is_ok();
+        self.cas.iter().filter(accepts).max_by_key(|ca| ca.not_after())
     }
 
     fn client_verifier(&self) -> Result<Arc<dyn ClientCertVerifier>, ConfigError> {
@@ -304,9 +330,12 @@ impl Material {
         let unusable =
             |error: Error| bad("key", format!("the cryptography at hand cannot do TLS 1.3: {error}"));
         let resolver = Arc::new(SingleCertAndKey::from(self.key.clone()));
-        let own_not_after = not_after(self.own_certificate()?.0).unwrap_or(0);
-
         let dialler = Arc::new(VerifyClient { chain: self.client_verifier()? });
+        let own_end = dialler.end_of(own.clone(), &self.key.cert, UnixTime::now().as_secs());
+        let own_end =
+            own_end.ok_or_else(|| bad("cert", explain::certificate(&CertificateError::BadEncoding)))?;
+        let ca_dates = CaDates::new(&self.cas, self.own_ca(own));
+
         let mut server = ServerConfig::builder_with_provider(self.provider.clone())
             .with_protocol_versions(&[&TLS13])
             .map_err(unusable)?
@@ -341,8 +370,9 @@ impl Material {
             client: Arc::new(client),
             dialler,
             listener,
-            own_not_after,
-            ca: self.ca,
+            own_end,
+            cas: self.cas.into(),
+            ca_dates,
         })
     }
 }
@@ -351,6 +381,16 @@ impl Material {
 #[derive(Debug)]
 struct VerifyClient {
     chain: Arc<dyn ClientCertVerifier>,
+}
+
+impl VerifyClient {
+    fn end_of(&self, who: Identity, chain: &[CertificateDer<'_>], now: u64) -> Option<ChainEnd> {
+        let (certificate, intermediates) = chain.split_first()?;
+        ChainEnd::find(who, chain, now, |seconds| {
+            let time = UnixTime::since_unix_epoch(Duration::from_secs(seconds));
+            self.chain.verify_client_cert(certificate, intermediates, time).is_ok()
+        })
+    }
 }
 
 impl ClientCertVerifier for VerifyClient {

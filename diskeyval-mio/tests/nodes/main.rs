@@ -6,6 +6,7 @@
 
 mod alone;
 mod background;
+mod chains;
 mod command;
 #[path = "../common/mod.rs"]
 mod common;

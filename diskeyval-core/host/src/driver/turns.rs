@@ -38,10 +38,10 @@ use crate::driver::recorders::{FlightHandle, PendingRecordings, Recorders};
 use crate::log::{self, debug, error, warn};
 use crate::net::discovery::Resolver;
 use crate::net::loopback::Loopback;
-use crate::net::renewal::ExpiryWarnings;
+use crate::net::renewal::{ExpiryWarnings, expired};
 use crate::troubles::Trouble;
 
-/// How often to check whether a certificate expires soon.
+/// The longest time between two checks whether a certificate expires soon. Each check of problems includes one.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// The pause before postponed requests are sent.
@@ -428,6 +428,8 @@ impl<R: Requester> Turns<R> {
                         // A remote client gets the status of its node.
                         if is_node {
                             add_troubles(status, adapter, self.directory.as_deref());
+                        } else if let Some(expired) = status.certificates.as_ref().and_then(expired) {
+                            status.add_trouble(&expired);
                         }
                         status.callers_mut().push(Caller { kind: "local", name, tally });
                     }
@@ -478,9 +480,8 @@ impl<R: Requester> Turns<R> {
         }
         drop(recording);
         adapter.inbox().local_reads.publish(|| self.engine.as_node()?.reader());
-        if self.check_expiry_at <= now {
-            self.check_expiry_at = now + EXPIRY_INTERVAL;
-            self.events.append(&mut self.expiry_warnings.due(&adapter.certificates()));
+        if self.check_expiry_at <= now || self.check_problems_at <= now {
+            self.check_expiry(adapter, now);
         }
         if has_watches {
             // When the deletion of a lock's key returns, a holder in the same process knows of the loss already.
@@ -535,6 +536,14 @@ impl<R: Requester> Turns<R> {
                 }
             }
         }
+    }
+
+    #[cold]
+    fn check_expiry(&mut self, adapter: &impl Adapter<Reply = R>, now: Instant) {
+        if self.check_expiry_at <= now {
+            self.check_expiry_at = now + EXPIRY_INTERVAL;
+        }
+        self.events.extend(self.expiry_warnings.due(&adapter.certificates(), &adapter.client_certificates()));
     }
 
     #[cold]
@@ -595,6 +604,7 @@ fn add_troubles(status: &mut Status, adapter: &impl Adapter, directory: Option<&
     }
     let Inbox { troubles, redis_files, .. } = adapter.inbox();
     troubles.set(Trouble::Directory, directory.and_then(DataDirectory::problem));
+    troubles.set(Trouble::ExpiredCertificate, expired(&adapter.certificates()));
     troubles.set(Trouble::RedisFiles, redis_files.get().and_then(|files| files.problem()));
     troubles.add_to_status(status);
 }

@@ -18,20 +18,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use diskeyval_proto::identity::Identity;
-use diskeyval_proto::internal::BuildIdHasher;
-use diskeyval_proto::tls::{self, Policy};
+use diskeyval_proto::internal::{BuildIdHasher, client_certificates};
+use diskeyval_proto::tls::{self, ChainEnd, Policy};
 use diskeyval_proto::{
     CertificateStatus, Certificates, CloseReason, ConnId, DialError, Input, Instant, Limits, Metrics, NodeId,
     Origin,
 };
-use rustls::pki_types::CertificateDer;
 
 use self::admission::Admission;
 use self::dials::{Dial, Lookup};
 use super::io::{Happened, Io, Peer, Report};
 use super::loopback::Loopback;
-use super::renewal::client_certificates;
 use super::rotation::Rotation;
+use crate::clock::since_1970;
 use crate::log::{self, debug};
 
 /// The time that a closing connection has to deliver its remaining bytes.
@@ -78,8 +77,8 @@ enum Stage {
         /// Why the file descriptors suffice only for a member. The certificate tells whether this is one.
         refusal_of_clients: Option<String>,
     },
-    /// The engine knows the connection. These are the certificates of the peer.
-    Open(Vec<CertificateDer<'static>>),
+    /// The engine knows the connection. The end of the peer's chain is kept, since finding it can take checks of signatures.
+    Open(Box<(Peer, Option<ChainEnd>)>),
     Closing,
 }
 
@@ -157,7 +156,7 @@ impl Connections {
     pub fn renew(&mut self, io: &mut dyn Io, policy: &Policy) {
         self.policy = policy.clone();
         for conn in self.ids() {
-            let Connection { origin, remote, stage, .. } = &self.table[&conn];
+            let Some(Connection { origin, remote, stage, .. }) = self.table.get_mut(&conn) else { continue };
             match stage {
                 Stage::Dialling(_) | Stage::Handshake { .. } if remote.is_some() => {
                     self.give_up(
@@ -166,7 +165,9 @@ impl Connections {
                         DialError::Other("certificates were renewed during the handshake".into()),
                     );
                 }
-                Stage::Open(certificates) => {
+                Stage::Open(open) => {
+                    let (Peer { who, certificates }, end) = &mut **open;
+                    *end = policy.end_of(who.clone(), certificates);
                     if let Err(error) = policy.check_peer(Some(certificates), *origin != Origin::Accepted) {
                         let why = CloseReason::Broken(tls::explain(&error));
                         self.close(io, conn, &why);
@@ -209,16 +210,16 @@ impl Connections {
     }
 
     pub(crate) fn certificates(&self) -> Certificates {
-        self.policy.status(self.peer_certificates())
+        self.policy.status(self.chain_ends())
     }
 
     pub(crate) fn client_certificates(&self) -> Vec<CertificateStatus> {
-        client_certificates(self.peer_certificates())
+        client_certificates(self.chain_ends(), since_1970().as_secs())
     }
 
-    fn peer_certificates(&self) -> impl Iterator<Item = Option<&[CertificateDer<'_>]>> {
+    fn chain_ends(&self) -> impl Iterator<Item = &ChainEnd> {
         self.table.values().filter_map(|connection| match &connection.stage {
-            Stage::Open(certificates) => Some(Some(&certificates[..])),
+            Stage::Open(open) => open.1.as_ref(),
             _ => None,
         })
     }
@@ -256,11 +257,12 @@ impl Connections {
                 Ok(Peer { who: Identity::Client(_), .. }),
                 Stage::Handshake { refusal_of_clients: Some(why), .. },
             ) => why.clone(),
-            (Ok(Peer { who, certificates }), _) => {
+            (Ok(peer), _) => {
+                let (who, end) = (peer.who.clone(), self.policy.end_of(peer.who.clone(), &peer.certificates));
                 debug!(target: log::CONNECTIONS, node = %self.node, %conn, ?remote, %who, "a connection is open");
                 self.inputs.push(Input::Opened { conn, who, origin: *origin });
                 self.admission.handshakes.end(conn);
-                return self.enter(conn, Stage::Open(certificates), None);
+                return self.enter(conn, Stage::Open(Box::new((peer, end))), None);
             }
         };
         self.refuse(conn, refusal);

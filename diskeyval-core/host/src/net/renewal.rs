@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
+use std::mem;
 use std::path::Path;
 use std::time::Duration;
 
 use diskeyval_proto::identity::Identity;
+use diskeyval_proto::internal::describe_expiry;
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{
     CertificateStatus, Certificates, ClientConfig, Config, ConfigError, Error, Event, Secret, Tls, TlsFiles,
 };
-use rustls::pki_types::CertificateDer;
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::clock::since_1970;
 use crate::crypto::{no_tls, policy};
 use crate::disk::text_files::{read_pem, shown};
 use crate::net::secret::Secrets;
@@ -22,8 +22,7 @@ use crate::net::secret::Secrets;
 /// A warning is given when fewer days than these are left.
 const WARNING_DAYS: [i64; 4] = [0, 1, 7, 30];
 
-/// The number of warnings that are remembered. There are more only if someone issues many certificates on
-/// purpose.
+/// Beyond this number of warnings, those about certificates that are no longer in use are forgotten.
 const MAX_WARNINGS: usize = 1024;
 
 /// How often the file of a secret is read.
@@ -40,8 +39,6 @@ pub struct Renewal {
     hash_in_use: u128,
     /// A hash of the content of the files that was used last.
     found: u128,
-    /// When the own certificate expires, in seconds since 1970.
-    not_after: u64,
     /// The error of the last check of the files, and how many checks in a row had it.
     last_error: Option<(String, u32)>,
 }
@@ -73,15 +70,7 @@ impl Renewal {
             let (policy, found) = (policy(&secrets.issue(&own)?, &own)?, secrets.hash());
             let secret_file = matches!(secret, Secret::File(_)).then(|| secret.clone());
             return Ok((
-                Renewal {
-                    own,
-                    files: None,
-                    secret_file,
-                    hash_in_use: found,
-                    found,
-                    not_after: not_after(&policy),
-                    last_error: None,
-                },
+                Renewal { own, files: None, secret_file, hash_in_use: found, found, last_error: None },
                 policy,
             ));
         }
@@ -99,7 +88,6 @@ impl Renewal {
                 secret_file: None,
                 hash_in_use: hash(&tls),
                 found: hash(&tls),
-                not_after: not_after(&policy),
                 last_error: None,
             },
             policy,
@@ -123,7 +111,6 @@ impl Renewal {
     pub fn take(&mut self, tls: &Tls) -> Result<Policy, ConfigError> {
         let policy = policy(tls, &self.own)?;
         self.hash_in_use = hash(tls);
-        self.not_after = not_after(&policy);
         self.last_error = None;
         Ok(policy)
     }
@@ -157,16 +144,10 @@ impl Renewal {
         if matches!(self.last_error, Some((_, 2))) { found } else { Ok(None) }
     }
 
-    /// Describes why a restart would fail: the files cannot be used, from the second failed check to the next good one, or the own
-    /// certificate has expired.
+    /// Describes why a restart would fail: the files cannot be used, from the second failed check to the next good one.
     pub(crate) fn problem(&self) -> Option<String> {
-        match &self.last_error {
-            Some((error, 2..)) => Some(format!("{error}, but a restart would fail")),
-            _ if self.not_after < since_1970().as_secs() => {
-                Some("the certificate of this node has expired, so new connections and a restart would fail: renew it".into())
-            }
-            _ => None,
-        }
+        let (error, _) = self.last_error.as_ref().filter(|(_, times)| *times >= 2)?;
+        Some(format!("{error}, but a restart would fail"))
     }
 
     fn load_files_if_changed(&mut self, known: u128) -> Result<Option<Policy>, RenewalError> {
@@ -186,10 +167,6 @@ impl Renewal {
         self.last_error = None;
         Ok(policy)
     }
-}
-
-fn not_after(policy: &Policy) -> u64 {
-    policy.status([]).own.not_after
 }
 
 fn read(files: &TlsFiles) -> Result<Tls, ConfigError> {
@@ -233,11 +210,16 @@ fn hash(tls: &Tls) -> u128 {
     hash.digest128()
 }
 
-/// Returns the earliest expiry date for each name of a remote client. `shown` has the `peer_certificates` of each open session.
-pub(super) fn client_certificates<'c>(
-    shown: impl IntoIterator<Item = Option<&'c [CertificateDer<'c>]>>,
-) -> Vec<CertificateStatus> {
-    diskeyval_proto::internal::client_certificates(shown, since_1970().as_secs())
+/// Describes the certificates that have expired while they are in use: the own chain, those of connected nodes, and the own CA.
+pub(crate) fn expired(certificates: &Certificates) -> Option<String> {
+    let own = describe_expiry(&certificates.own.name, &certificates.own)
+        .map(|what| format!("{what}, so new connections and a restart would fail: renew it"));
+    // The peers often share the intermediate, and one of them is enough to stop a rollout.
+    let peer = certificates.peers.iter().find_map(|peer| describe_expiry(&peer.name, peer));
+    let peer = peer.map(|what| format!("{what}, so that node cannot connect again: renew it"));
+    let ca = certificates.ca.iter().find_map(|ca| describe_expiry(&format!("the CA {}", ca.name), ca));
+    let ca = ca.map(|what| format!("{what}, which nodes ignore, but other TLS programs do not: replace it"));
+    own.or(peer).or(ca)
 }
 
 /// Remembers which warnings about expiring certificates were given.
@@ -249,23 +231,33 @@ pub struct ExpiryWarnings {
 
 impl ExpiryWarnings {
     /// Returns the warnings that are due ([`Event::CertExpires`]): for each certificate one when less than 30 days, 7
-    /// days and 1 day are left, and one when it has expired.
-    pub fn due(&mut self, certificates: &Certificates) -> Vec<Event> {
-        let nodes = [&certificates.own].into_iter().chain(&certificates.peers);
-        let nodes = nodes.map(|one| (one.name.clone(), one));
-        let cas = certificates.ca.iter().map(|one| (format!("CA {}", one.name), one));
-        nodes.chain(cas).filter_map(|(whose, one)| self.due_for(whose, one)).collect()
+    /// days and 1 day are left, and one when it has expired. `clients` are the connected remote clients.
+    pub fn due(&mut self, certificates: &Certificates, clients: &[CertificateStatus]) -> Vec<Event> {
+        let nodes = [&certificates.own].into_iter().chain(&certificates.peers).map(|one| ("", one));
+        let cas = certificates.ca.iter().map(|one| ("CA ", one));
+        self.due_for(nodes.chain(cas).chain(clients.iter().map(|one| ("client ", one))))
     }
 
-    /// Returns the warning that is due for one certificate.
-    pub(crate) fn due_for(&mut self, whose: String, certificate: &CertificateStatus) -> Option<Event> {
-        let days_left = certificate.days_left;
-        let within = WARNING_DAYS.into_iter().find(|days| days_left < *days)?;
-        if self.warned.len() > MAX_WARNINGS {
-            self.warned.clear();
-        }
-        let warned = self.warned.insert((whose.clone(), certificate.not_after), within);
-        warned.is_none_or(|warned| within < warned).then_some(Event::CertExpires { whose, days_left })
+    /// Returns the warnings that are due for all certificates in use, each with the words before its name.
+    pub(crate) fn due_for<'c>(
+        &mut self,
+        certificates: impl Iterator<Item = (&'c str, &'c CertificateStatus)>,
+    ) -> Vec<Event> {
+        let mut previous =
+            if self.warned.len() > MAX_WARNINGS { mem::take(&mut self.warned) } else { BTreeMap::new() };
+        let due = |(kind, certificate): (&str, &CertificateStatus)| {
+            let CertificateStatus { name, not_after, days_left, intermediate } = certificate;
+            let within = WARNING_DAYS.into_iter().find(|days| days_left < days)?;
+            let whose = match intermediate {
+                Some(subject) => format!("intermediate {subject} of {kind}{name}"),
+                None => format!("{kind}{name}"),
+            };
+            let key = (whose.clone(), *not_after);
+            let warned = previous.remove(&key).or(self.warned.insert(key, within));
+            let event = Event::CertExpires { whose, days_left: *days_left };
+            warned.is_none_or(|warned| within < warned).then_some(event)
+        };
+        certificates.filter_map(due).collect()
     }
 }
 
@@ -325,7 +317,7 @@ mod tests {
     use super::*;
 
     fn one(name: &str, days_left: i64) -> CertificateStatus {
-        CertificateStatus { name: name.into(), not_after: 1_000_000, days_left }
+        CertificateStatus { name: name.into(), not_after: 1_000_000, days_left, intermediate: None }
     }
 
     fn certificates(own: i64, ca: i64, peer: i64) -> Certificates {
@@ -337,7 +329,7 @@ mod tests {
         let mut expiries = ExpiryWarnings::default();
         let warned: Vec<i64> = (-3..40)
             .rev()
-            .flat_map(|days| expiries.due(&certificates(days, 400, 400)))
+            .flat_map(|days| expiries.due(&certificates(days, 400, 400), &[]))
             .map(|event| match event {
                 Event::CertExpires { whose, days_left } if whose == "n1" => days_left,
                 other => panic!("{other:?}"),
@@ -346,8 +338,8 @@ mod tests {
         assert_eq!(warned, [29, 6, 0, -1]);
         // A certificate that is first seen late gets only the warning that applies now.
         let mut late = ExpiryWarnings::default();
-        assert_eq!(late.due(&certificates(400, 400, 3)).len(), 1);
-        assert_eq!(late.due(&certificates(400, 400, 3)), []);
+        assert_eq!(late.due(&certificates(400, 400, 3), &[]).len(), 1);
+        assert_eq!(late.due(&certificates(400, 400, 3), &[]), []);
     }
 
     #[test]
@@ -355,13 +347,39 @@ mod tests {
         let mut expiries = ExpiryWarnings::default();
         let soon = certificates(400, 5, 5);
         let warned = |whose: &str| Event::CertExpires { whose: whose.into(), days_left: 5 };
-        assert_eq!(expiries.due(&soon), [warned("n2"), warned("CA CN=ca")]);
+        assert_eq!(expiries.due(&soon, &[]), [warned("n2"), warned("CA CN=ca")]);
         let gone = Certificates { peers: Vec::new(), ..soon.clone() };
-        assert_eq!(expiries.due(&gone), []);
-        assert_eq!(expiries.due(&soon), []);
+        assert_eq!(expiries.due(&gone, &[]), []);
+        assert_eq!(expiries.due(&soon, &[]), []);
         let mut other = soon;
         other.peers[0].not_after += 1;
-        assert_eq!(expiries.due(&other), [warned("n2")]);
+        assert_eq!(expiries.due(&other, &[]), [warned("n2")]);
+    }
+
+    #[test]
+    fn many_expiring_clients_are_each_reported_once() {
+        let clients = Vec::from_iter((0..2 * MAX_WARNINGS).map(|nth| one(&nth.to_string(), 5)));
+        let (mut expiries, nodes) = (ExpiryWarnings::default(), certificates(400, 400, 400));
+        let counts = [(); 3].map(|()| expiries.due(&nodes, &clients).len());
+        assert_eq!(counts, [clients.len(), 0, 0]);
+        assert_eq!(expiries.due(&nodes, &clients[..1]), []);
+        assert_eq!(expiries.warned.len(), 1);
+    }
+
+    #[test]
+    fn only_what_has_expired_is_a_problem() {
+        assert_eq!(expired(&certificates(0, 0, 0)), None);
+        for (certificates, said) in [
+            (
+                certificates(-1, 0, 0),
+                "the certificate of n1 has expired on 1970-01-12T13:46:40Z, so new connections",
+            ),
+            (certificates(0, -1, 0), "the certificate of the CA CN=ca has expired"),
+            (certificates(0, 0, -1), "the certificate of n2 has expired"),
+        ] {
+            let problem = expired(&certificates).expect("a problem");
+            assert!(problem.starts_with(said), "{problem}");
+        }
     }
 
     #[cfg(all(feature = "dev-certs", any(feature = "ring", feature = "aws-lc-rs")))]
@@ -399,9 +417,6 @@ mod tests {
         put("key", &second.key_pem);
         assert_eq!(looks(&mut renewal), Ok(true));
         assert_eq!(renewal.problem(), None);
-        let not_after = std::mem::replace(&mut renewal.not_after, since_1970().as_secs() - 1);
-        assert!(renewal.problem().is_some_and(|why| why.contains("has expired")));
-        renewal.not_after = not_after;
         assert_eq!(looks(&mut renewal), Ok(false), "it is in force");
 
         fs::remove_file(path("ca")).expect("it is there");

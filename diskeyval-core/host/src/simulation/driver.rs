@@ -276,8 +276,12 @@ impl Adapter for Buffers<'_> {
     }
 
     fn certificates(&self) -> Certificates {
-        let own =
-            CertificateStatus { name: "simulated".into(), not_after: u64::from(u32::MAX), days_left: 3650 };
+        let own = CertificateStatus {
+            name: "simulated".into(),
+            not_after: u64::from(u32::MAX),
+            days_left: 3650,
+            intermediate: None,
+        };
         Certificates { own, ca: Vec::new(), peers: Vec::new() }
     }
 

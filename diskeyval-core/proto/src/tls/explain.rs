@@ -5,15 +5,16 @@ use alloc::string::{String, ToString};
 use core::fmt;
 use core::time::Duration;
 
-use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, Error, InvalidMessage, OtherError, PeerIncompatible};
-use x509_cert::der::DateTime;
+use x509_cert::der::asn1::ObjectIdentifier;
+use x509_cert::der::{DateTime, Decode, SliceReader};
 
 use crate::identity::IdentityError;
 
 const ONE_CA: &str =
     "all members and clients need certificates of one CA, and that CA in `ca`; or else the same secret";
 const CLOCKS: &str = "issue a new one, or set the clocks of both machines right";
+const UNSUPPORTED: &str = "it is signed in a way that is not supported";
 
 /// Explains a TLS error: which side refuses what, and what to do. Use the text for logs, [`DialError::Tls`]
 /// and [`CloseReason::Broken`].
@@ -23,7 +24,19 @@ const CLOCKS: &str = "issue a new one, or set the clocks of both machines right"
 pub fn explain(error: &Error) -> String {
     match error {
         Error::InvalidCertificate(error) => {
-            format!("this end refuses the certificate of the other end: {}", certificate(error))
+            use CertificateError as E;
+            // The error does not say which certificate of the chain it is about.
+            let which = match error {
+                E::ExpiredContext { .. }
+                | E::NotValidYetContext { .. }
+                | E::InvalidPurposeContext { .. }
+                | E::UnsupportedSignatureAlgorithmContext { .. }
+                | E::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+                    ", or an intermediate that came with it"
+                }
+                _ => "",
+            };
+            format!("this end refuses the certificate of the other end{which}: {}", certificate(error))
         }
         Error::NoCertificatesPresented => {
             format!("this end refuses the other end: {}", IdentityError::NoCertificate)
@@ -72,11 +85,11 @@ pub(super) fn certificate(error: &CertificateError) -> String {
              key of the kind RSA shorter than 2048 bits?): {ONE_CA}"
         ),
         CertificateError::ExpiredContext { not_after, .. } => {
-            format!("it expired on {}: {CLOCKS}", date(*not_after))
+            format!("it expired on {}: {CLOCKS}", date(not_after.as_secs()))
         }
         CertificateError::Expired => format!("it expired: {CLOCKS}"),
         CertificateError::NotValidYetContext { not_before, .. } => {
-            format!("it becomes valid only on {}: {CLOCKS}", date(*not_before))
+            format!("it becomes valid only on {}: {CLOCKS}", date(not_before.as_secs()))
         }
         CertificateError::NotValidYet => format!("it is not valid yet: {CLOCKS}"),
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => format!(
@@ -85,9 +98,16 @@ pub(super) fn certificate(error: &CertificateError) -> String {
         ),
         CertificateError::BadEncoding => "it cannot be understood: issue a new one".to_string(),
         CertificateError::Revoked => "it is revoked: issue a new one".to_string(),
-        CertificateError::UnsupportedSignatureAlgorithmContext { .. }
-        | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            "it is signed in a way that is not supported: use keys of the kind ECDSA P-256".to_string()
+        CertificateError::UnsupportedSignatureAlgorithmContext { signature_algorithm_id, .. } => {
+            match unsupported_hash(signature_algorithm_id) {
+                Some(hash) => format!("{UNSUPPORTED}, with the hash {hash}: have it signed with SHA-256"),
+                None => {
+                    format!("{UNSUPPORTED}: have it signed with SHA-256, by a key of the kind ECDSA P-256")
+                }
+            }
+        }
+        CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+            format!("{UNSUPPORTED}, by a key of another kind: give its issuer a key of the kind ECDSA P-256")
         }
         CertificateError::Other(OtherError(other)) => {
             if other.is::<IdentityError>() || other.is::<TooMany>() {
@@ -98,6 +118,23 @@ pub(super) fn certificate(error: &CertificateError) -> String {
         }
         other => format!("{other}: issue a new one"),
     }
+}
+
+/// Returns the hash of a signature algorithm, if the hash is why that may be refused. `id` begins with the object identifier.
+fn unsupported_hash(id: &[u8]) -> Option<&'static str> {
+    let oid: ObjectIdentifier = Decode::decode(&mut SliceReader::new(id).ok()?).ok()?;
+    Some(match oid.to_string().as_str() {
+        "1.2.840.113549.1.1.4" => "MD5",
+        "1.2.840.10045.4.1" | "1.2.840.113549.1.1.5" => "SHA-1",
+        "1.2.840.10045.4.3.1" | "1.2.840.113549.1.1.14" => "SHA-224",
+        "1.2.840.10045.4.3.4" => "SHA-512",
+        _ => return None,
+    })
+}
+
+/// Returns the name of an error that rustls passes on from its certificate parser.
+pub(super) fn name_of(error: &CertificateError) -> Option<String> {
+    if let CertificateError::Other(OtherError(other)) = error { Some(other.to_string()) } else { None }
 }
 
 /// Error: a peer sent more intermediate certificates than allowed.
@@ -165,8 +202,8 @@ fn received(alert: AlertDescription) -> String {
             )
         }
         AlertDescription::CertificateExpired => format!(
-            "the other end refuses our certificate, which by its clock has expired or is not valid yet: \
-             {CLOCKS}"
+            "the other end refuses our certificate, which by its clock has expired or is not valid yet, or an \
+             intermediate that comes with it: {CLOCKS}"
         ),
         AlertDescription::CertificateRequired | AlertDescription::NoCertificate => {
             "the other end refuses us, for we presented no certificate: give this end a certificate and a \
@@ -212,7 +249,7 @@ fn received(alert: AlertDescription) -> String {
 
 /// Formats a date and time. A relative time would make each message different, and callers that report each
 /// message once would repeat it.
-fn date(at: UnixTime) -> String {
-    DateTime::from_unix_duration(Duration::from_secs(at.as_secs()))
-        .map_or_else(|_| format!("the second {} after 1970", at.as_secs()), |date| date.to_string())
+pub(super) fn date(seconds: u64) -> String {
+    DateTime::from_unix_duration(Duration::from_secs(seconds))
+        .map_or_else(|_| format!("the second {seconds} after 1970"), |date| date.to_string())
 }

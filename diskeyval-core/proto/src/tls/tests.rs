@@ -2,6 +2,8 @@
 
 extern crate std;
 
+mod chains;
+
 use alloc::vec;
 
 use rcgen::{
@@ -56,6 +58,16 @@ fn issue(ca: &Ca, name: &str) -> Tls {
 
 fn chain(pem: &str) -> Vec<CertificateDer<'static>> {
     pem::certificates(pem).expect("PEM").into_iter().map(|(_, certificate)| certificate).collect()
+}
+
+fn ends_in(year: i32) -> impl Fn(&mut CertificateParams) {
+    move |params| params.not_after = date_time_ymd(year, 1, 1)
+}
+
+/// Returns the end that a policy finds for the chain of a peer.
+fn end_at(policy: &Policy, peer: &Tls) -> ChainEnd {
+    let chain = chain(&peer.cert);
+    policy.end_of(of_certificate(&chain[0]).expect("a name"), &chain).expect("an end")
 }
 
 /// Returns a policy without the checks of its own certificate, like that of a foreign peer.
@@ -305,12 +317,11 @@ fn a_client_without_certificate_is_refused() {
 #[test]
 fn of_the_clients_with_one_name_the_earliest_expiry_is_reported() {
     let ca = ca("ca");
-    let until = |name, year| {
-        chain(&issue_with(&ca, name, |params| params.not_after = rcgen::date_time_ymd(year, 1, 1)).cert)
-    };
+    let policy = good(&ca, "n1");
+    let until = |name, year| end_at(&policy, &issue_with(&ca, name, ends_in(year)));
     let shown =
         [until("client/web", 2100), until("client/web", 2050), until("client/mail", 2100), until("n2", 2040)];
-    let found = validity::client_certificates(shown.iter().map(|chain| Some(&chain[..])).chain([None]), 0);
+    let found = validity::client_certificates(&shown, 0);
     let found: Vec<_> = found.iter().map(|one| (one.name.as_str(), one.not_after)).collect();
     assert_eq!(found, [("mail", 4_102_444_800), ("web", 2_524_608_000)]);
 }
@@ -609,12 +620,10 @@ fn a_policy_reports_when_its_certificates_expire() {
     let tls = issue_with(&ca, "n1", |params| params.not_after = date_time_ymd(2090, 1, 1));
     let policy = Policy::from_pem(&tls, &id("n1")).expect("it is good");
     let end = 3_786_912_000;
-    // If a peer shows two certificates, the later one counts. Peers without a certificate, or without a
-    // node's name, are not listed.
-    let until =
-        |year| chain(&issue_with(&ca, "n2", |params| params.not_after = date_time_ymd(year, 1, 1)).cert);
-    let (later, sooner) = (until(2090), until(2080));
-    let told = policy.status_at(end - 86_400, [Some(&later[..]), Some(&sooner[..]), None]);
+    // If a peer shows two certificates, the later one counts. Clients are not listed.
+    let until = |name, year| end_at(&policy, &issue_with(&ca, name, ends_in(year)));
+    let told =
+        policy.status_at(end - 86_400, &[until("n2", 2090), until("n2", 2080), until("client/web", 2080)]);
     assert_eq!(told.peers.len(), 1);
     assert_eq!((&told.own.name[..], told.own.not_after, told.own.days_left), ("n1", end, 1));
     assert_eq!(told.ca.len(), 1);

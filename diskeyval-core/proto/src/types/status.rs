@@ -157,13 +157,13 @@ impl Status {
 pub struct Certificates {
     /// Certificate of this node.
     pub own: CertificateStatus,
-    /// Trusted CA certificates.
+    /// Trusted CA certificates. One that has expired is listed only if the certificate of this node needs it.
     pub ca: Vec<CertificateStatus>,
     /// Certificates of the connected peers.
     pub peers: Vec<CertificateStatus>,
 }
 
-/// Expiry date of a certificate.
+/// Expiry date of a certificate, or of an intermediate that it needs and that ends earlier.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CertificateStatus {
@@ -173,6 +173,9 @@ pub struct CertificateStatus {
     pub not_after: u64,
     /// Whole days left, rounded down: 0 on the last day, -1 on the day after.
     pub days_left: i64,
+    /// Subject of the intermediate that ends at this time, before the certificate itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub intermediate: Option<String>,
 }
 
 /// State of a node: what it is doing, or why it does not serve.

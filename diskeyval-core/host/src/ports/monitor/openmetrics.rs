@@ -257,7 +257,7 @@ fn certificates(status: &Status, text: &mut Text) {
     }
     text.gauge(
         "certificate_expiry_timestamp_seconds",
-        "When the certificate expires, in seconds since 1970.",
+        "When the certificate expires, or an intermediate that it needs, in seconds since 1970.",
         first.into_iter().map(|((kind, name), expiry)| {
             (format!("{},{}", label("kind", &kind), label("name", name)), expiry)
         }),

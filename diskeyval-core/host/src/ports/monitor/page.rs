@@ -173,7 +173,9 @@ fn certificate(kind: &str, one: &CertificateStatus) -> String {
         days => format!("{} days", grouped(days.unsigned_abs())),
     };
     let class = if one.days_left < RENEWAL_DAYS { " class=trouble" } else { "" };
-    format!("<tr><td>{}<td>{kind}<td{class}>{left}</tr>", escape(&one.name))
+    let intermediate = one.intermediate.as_ref().map(|subject| format!(" (intermediate {subject})"));
+    let name = escape(&format!("{}{}", one.name, intermediate.unwrap_or_default()));
+    format!("<tr><td>{name}<td>{kind}<td{class}>{left}</tr>")
 }
 
 /// Returns a number with commas between thousands.

@@ -229,8 +229,12 @@ fn hostile() -> Status {
     status.members[1].trouble = Some(evil.to_owned());
     status.members[1].address = evil.to_owned();
     status.trouble = Some(evil.to_owned());
-    let certificate =
-        |name: &str, not_after, days_left| CertificateStatus { name: name.into(), not_after, days_left };
+    let certificate = |name: &str, not_after, days_left| CertificateStatus {
+        name: name.into(),
+        not_after,
+        days_left,
+        intermediate: None,
+    };
     status.certificates = Some(Certificates {
         own: certificate("n1", 3_000_000_000, 1234),
         ca: vec![certificate(evil, 2_000_000_000, 0), certificate(evil, 1_000_000_000, -1)],
@@ -298,7 +302,12 @@ fn the_page_and_the_gauges_have_the_verdict_and_the_tolerance() {
 
 #[test]
 fn the_page_leaves_out_certificates_that_do_not_expire() {
-    let own = CertificateStatus { name: "n1".into(), not_after: u64::MAX, days_left: 2_912_080 };
+    let own = CertificateStatus {
+        name: "n1".into(),
+        not_after: u64::MAX,
+        days_left: 2_912_080,
+        intermediate: None,
+    };
     let mut status = status();
     status.certificates = Some(Certificates { ca: vec![own.clone()], own, peers: Vec::new() });
     assert!(!page::page(&status, &Metrics::default()).contains("<h2>Certificates"));

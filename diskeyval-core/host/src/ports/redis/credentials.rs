@@ -4,14 +4,14 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use diskeyval_proto::internal::{certificate_status, check_dates, pem};
+use diskeyval_proto::internal::{CaDates, PortDates, check_client_cas, check_port, pem};
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{CertificateStatus, ConfigError, Redis, RedisTls};
 use diskeyval_redis::Users;
 use rustls::crypto::CryptoProvider;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, ResolvesServerCert, WebPkiClientVerifier};
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::sign::SingleCertAndKey;
 use rustls::version::TLS13;
 use rustls::{RootCertStore, ServerConfig, SupportedProtocolVersion};
 
@@ -26,9 +26,6 @@ pub(super) struct Credentials {
     /// Verifies the certificates of clients. It is the same allocation for as long as the file of their CA has the same content.
     pub(super) client_ca: Option<Arc<dyn ClientCertVerifier>>,
 }
-
-/// The subject of a certificate, and its expiry date in seconds since 1970.
-type Dated = (String, u64);
 
 /// The content of the files of a port, or why they cannot be read. `None`: there is no such option.
 #[derive(Clone, PartialEq, Eq)]
@@ -90,9 +87,9 @@ pub(super) struct Loaded {
 
 struct Tls {
     /// That of the node.
-    node: Arc<ServerConfig>,
+    node: Policy,
     versions: Vec<&'static SupportedProtocolVersion>,
-    certificate: Option<(Arc<dyn ResolvesServerCert>, Dated)>,
+    certificate: Option<OwnCertificate>,
     client_ca: Option<ClientCa>,
 }
 
@@ -100,19 +97,14 @@ struct Tls {
 struct ClientCa {
     pem: String,
     verifier: Arc<dyn ClientCertVerifier>,
-    dates: Vec<Dated>,
+    dates: CaDates,
 }
 
 impl Loaded {
     /// Begins without the content of any file. A port with TLS needs the certificates of the `node`.
     pub(super) fn new(redis: &Redis, node: Option<&Policy>) -> Result<Loaded, ConfigError> {
         let tls = redis.tls.as_ref().zip(node).map(|(tls, node)| {
-            Ok(Tls {
-                node: node.server_config(),
-                versions: versions(tls)?,
-                certificate: None,
-                client_ca: None,
-            })
+            Ok(Tls { node: node.clone(), versions: versions(tls)?, certificate: None, client_ca: None })
         });
         Ok(Loaded { users: Users::default(), password: redis.password.clone(), tls: tls.transpose()? })
     }
@@ -129,8 +121,8 @@ impl Loaded {
             results.push(users.map(|users| self.users = users));
         }
         if let Some(tls) = &mut self.tls {
-            let provider = tls.node.crypto_provider();
-            results.push(certificate(texts, provider).map(|certificate| tls.certificate = certificate));
+            let provider = &tls.node.server_config().crypto_provider().clone();
+            results.push(certificate(texts, &tls.node).map(|certificate| tls.certificate = certificate));
             if let Some(text) = &texts.client_ca {
                 let parsed = text.parse(|text| client_ca(text, provider));
                 results.push(parsed.map(|ca| tls.set_client_ca(ca)));
@@ -146,7 +138,7 @@ impl Loaded {
 
     /// Switches to the new certificates of the node.
     pub(super) fn renew(&mut self, node: &Policy) {
-        self.tls.iter_mut().for_each(|tls| tls.node = node.server_config());
+        self.tls.iter_mut().for_each(|tls| tls.node = node.clone());
     }
 
     pub(super) fn credentials(&self) -> Credentials {
@@ -161,10 +153,9 @@ impl Loaded {
     /// Returns the expiry dates of the certificates that are not those of the node.
     pub(super) fn certificates(&self) -> Vec<CertificateStatus> {
         let Some(tls) = &self.tls else { return Vec::new() };
-        let all =
-            tls.certificate.iter().map(|(_, own)| own).chain(tls.client_ca.iter().flat_map(|ca| &ca.dates));
-        all.map(|(name, not_after)| certificate_status(name.clone(), *not_after, since_1970().as_secs()))
-            .collect()
+        let now = since_1970().as_secs();
+        let own = tls.certificate.iter().flat_map(|(_, dates)| dates.status(now));
+        own.chain(tls.client_ca.iter().flat_map(|ca| ca.dates.status(now))).collect()
     }
 }
 
@@ -193,10 +184,10 @@ fn versions(tls: &RedisTls) -> Result<Vec<&'static SupportedProtocolVersion>, Co
     }
 }
 
-type OwnCertificate = (Arc<dyn ResolvesServerCert>, Dated);
+type OwnCertificate = (Arc<dyn ResolvesServerCert>, PortDates);
 
 /// Returns the own certificate of the port, if it has one.
-fn certificate(texts: &Texts, provider: &CryptoProvider) -> Result<Option<OwnCertificate>, ConfigError> {
+fn certificate(texts: &Texts, node: &Policy) -> Result<Option<OwnCertificate>, ConfigError> {
     let (cert, key) = match (&texts.cert, &texts.key) {
         (None, None) => return Ok(None),
         (Some(cert), Some(key)) => (cert, key),
@@ -205,26 +196,25 @@ fn certificate(texts: &Texts, provider: &CryptoProvider) -> Result<Option<OwnCer
         }
     };
     let chain: Vec<_> = cert.parse(pem::certificates)?.into_iter().map(|(_, one)| one).collect();
-    let own = chain.first().ok_or_else(|| cert.bad("it holds no certificate".into()))?;
-    let dated = check_dates(own, since_1970().as_secs()).map_err(|why| cert.bad(why))?;
-    let pair = CertifiedKey::from_der(chain, key.parse(pem::private_key)?, provider);
-    let pair = pair.map_err(|error| key.bad(format!("it is no usable key of {}: {error}", cert.path)))?;
-    Ok(Some((Arc::new(SingleCertAndKey::from(pair)), dated)))
+    let (pair, dates) = check_port(node, chain, key.parse(pem::private_key)?, since_1970().as_secs())
+        .map_err(|(part, why)| match part {
+            "key" => key.bad(format!("it is no usable key of {}: {why}", cert.path)),
+            _ => cert.bad(why),
+        })?;
+    Ok(Some((Arc::new(SingleCertAndKey::from(pair)), dates)))
 }
 
-/// Reads the CA certificates for clients. An expired one may stay beside its successor.
+/// Reads the CA certificates for clients.
 fn client_ca(text: &str, provider: &Arc<CryptoProvider>) -> Result<ClientCa, String> {
-    let (mut roots, mut dates) = (RootCertStore::empty(), Vec::new());
+    let (mut roots, mut cas) = (RootCertStore::empty(), Vec::new());
     for (line, ca) in pem::certificates(text)? {
-        dates.push(check_dates(&ca, since_1970().as_secs()).map_err(|why| format!("line {line}: {why}")));
-        roots.add(ca).map_err(|error| format!("line {line}: {error}"))?;
+        roots.add(ca.clone()).map_err(|error| format!("line {line}: {error}"))?;
+        cas.push(ca);
     }
-    if let Some(Err(why)) = dates.first().filter(|_| dates.iter().all(Result::is_err)) {
-        return Err(why.clone());
-    }
+    let dates = check_client_cas(&cas, since_1970().as_secs())?;
     let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider.clone()).build();
     let verifier = verifier.map_err(|error| error.to_string())?;
-    Ok(ClientCa { pem: text.into(), verifier, dates: dates.into_iter().flatten().collect() })
+    Ok(ClientCa { pem: text.into(), verifier, dates })
 }
 
 impl Tls {
@@ -236,12 +226,13 @@ impl Tls {
     }
 
     fn server(&self) -> Arc<ServerConfig> {
-        let certificate = self.certificate.as_ref().map_or(&self.node.cert_resolver, |(own, _)| own);
+        let node = self.node.server_config();
+        let certificate = self.certificate.as_ref().map_or(&node.cert_resolver, |(own, _)| own);
         let verifier = self
             .client_ca
             .as_ref()
             .map_or_else(WebPkiClientVerifier::no_client_auth, |ca| ca.verifier.clone());
-        let mut server = ServerConfig::builder_with_provider(self.node.crypto_provider().clone())
+        let mut server = ServerConfig::builder_with_provider(node.crypto_provider().clone())
             .with_protocol_versions(&self.versions)
             .expect("the node speaks TLS 1.3")
             .with_client_cert_verifier(verifier)

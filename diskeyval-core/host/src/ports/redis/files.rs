@@ -4,6 +4,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::sync::{Mutex, Weak};
 use std::time::Duration;
 
+use diskeyval_proto::internal::describe_expiry;
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{CertificateStatus, ConfigError, Event, Redis};
 
@@ -76,10 +77,8 @@ impl RedisFiles {
     pub(super) fn watch(&self, stop: &Receiver<()>) {
         let (mut former, mut warnings) = (None, ExpiryWarnings::default());
         loop {
-            for certificate in self.certificates() {
-                if let Some(Event::CertExpires { whose, days_left }) =
-                    warnings.due_for(certificate.name.clone(), &certificate)
-                {
+            for event in warnings.due_for(self.certificates().iter().map(|certificate| ("", certificate))) {
+                if let Event::CertExpires { whose, days_left } = event {
                     log::warn!(target: log::REDIS, whose, days_left, "a certificate of the Redis port expires: renew it");
                 }
             }
@@ -120,7 +119,10 @@ impl PortFiles for RedisFiles {
     fn problem(&self) -> Option<String> {
         let errors = lock(&self.state).errors.clone();
         let texts = Vec::from_iter(errors.into_iter().map(|error| RenewalError::from(error).to_string()));
-        (!texts.is_empty()).then(|| format!("{}, but a restart would fail", texts.join("; ")))
+        let unusable = (!texts.is_empty()).then(|| format!("{}, but a restart would fail", texts.join("; ")));
+        let expired = self.certificates().into_iter().find_map(|one| describe_expiry(&one.name, &one));
+        let expired = expired.map(|what| format!("{what}, and clients of the Redis port need it: renew it"));
+        [expired, unusable].into_iter().flatten().reduce(|one, other| format!("{one}; {other}"))
     }
 
     fn certificates(&self) -> Vec<CertificateStatus> {
