@@ -35,15 +35,3 @@ pub use diskeyval_host::{Blocking, Runtime, Sleep, StopReason, bind, send, wait,
 
 #[cfg(feature = "dev-certs")]
 pub use diskeyval_host::{ClusterError, certs};
-
-/// The commands of operators, which the control socket and the prompt take: one line in, one line out.
-pub mod command {
-    pub use diskeyval_host::command::{Awaited, Command, Held, Operate, all_commands, request, serve};
-
-    #[doc(hidden)]
-    pub use diskeyval_host::command::{
-        BYE, COMMAND_GRACE, COMMAND_LOCK_TTL, Reply, answer, error_reply as mistake, line,
-        lock_busy_reply as not_free, lock_lost_reply as lost, max_line_len as longest, not_for_clients, peer,
-        reply, report, text, update_line,
-    };
-}

@@ -76,9 +76,6 @@ mod watcher;
 pub use bytes::Bytes;
 #[cfg(feature = "dev-certs")]
 pub use cluster::Cluster;
-#[cfg(feature = "parsers")]
-#[doc(hidden)]
-pub use diskeyval_core::host::command;
 pub use diskeyval_core::record::FlightRecording;
 pub use diskeyval_core::{
     Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause, CertificateStatus,

@@ -2,10 +2,10 @@
 
 use std::io::BufReader;
 
-use diskeyval_mio::command::Command;
-use diskeyval_mio::command::line::{Line, read_line};
-use diskeyval_mio::command::peer::peer;
-use diskeyval_mio::command::text;
+use diskeyval_host::command::Command;
+use diskeyval_host::command::line::{Line, read_line};
+use diskeyval_host::options::values::peer;
+use diskeyval_host::command::text;
 
 /// The largest line length in this target.
 const LONGEST: usize = 200;

@@ -328,7 +328,7 @@ fn a_backup_is_where_its_caller_wants_it() {
     assert_eq!(ctl(&["backup", "no/such/folder"]).status.code(), Some(1));
     assert_eq!(fs::read_dir(&here.0).expect("a directory").count(), 2, "nothing else is left");
 
-    // A `ctl` of an older version leaves the file to the node.
+    // Without `attached`, the node writes the file.
     let mut older = UnixStream::connect(format!("{}/control.sock", node.data)).expect("it listens");
     older.write_all(format!("backup {}/older.dkv\n", here.path()).as_bytes()).expect("it reads");
     let mut answer = String::new();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use diskeyval_core::host::command::all_commands;
+use diskeyval_host::command::all_commands;
 use diskeyval_mio::{Config, Metrics};
 use serde_json::{Value, json};
 

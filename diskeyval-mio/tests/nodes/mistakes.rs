@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use diskeyval_core::host::command::all_commands;
+use diskeyval_host::command::all_commands;
 
 use crate::common::dev::Dev;
 use crate::common::{Node, Scratch, diskeyval, fails, run, text, until};

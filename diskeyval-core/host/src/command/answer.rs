@@ -2,101 +2,117 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::internal::ViewExt;
-use diskeyval_proto::{Command, Expect, KeyRange, Read, Standing, Status, Versioned, View, explain};
+use diskeyval_proto::internal::{StatusExt, ViewExt};
+use diskeyval_proto::{Expect, KeyRange, Read, Standing, Status, Versioned, View, explain};
 use serde::Serialize;
 
 use super::operate::{Awaited, Operate, error_reply, failed, json, not_for_clients};
-use super::request::Request;
 use super::response::{BYE, Response, write_list};
-use super::{batch, expiry, health, members, ranges, text};
-use crate::api::results::{Deleted, Swap};
+use super::row::{Action, Group};
+use super::{Command, batch, deletion, expiry, health, locks, members, ranges, reports, text};
+use crate::api::handle::wait;
+use crate::api::results::Swap;
 
-/// Carries out a command, and returns the answer.
-pub fn answer(node: &impl Operate, request: Request) -> String {
-    answer_while(node, request, &|| true).to_string()
-}
-
-/// Carries out a command for a caller that may disconnect. A command that has to wait is then abandoned.
-pub(super) fn answer_while(node: &dyn Operate, request: Request, is_caller_waiting: Awaited<'_>) -> Response {
-    if !wait_for_start(node, &request, is_caller_waiting) {
+/// Carries out a command, and returns the answer. If the caller leaves, a command that has to wait is abandoned.
+pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'_>) -> Response {
+    if !wait_while_opening(node, start_polls(&command), is_caller_waiting) {
         return error_reply("the caller has left").into();
     }
-    let answer = match request {
-        Request::Set { key, value } => {
-            node.submit(Command::set(key, value)).map(|outcome| format!("ok {}", outcome.revision()))
-        }
-        Request::Get { key } => node.get_with(key.into(), Read::Linearizable).map(read),
-        Request::GetLocal { key } => node.get_with(key.into(), Read::Local).map(read),
-        Request::Delete { key } => node.submit(Command::delete(key)).map(Deleted::from).map(|deleted| {
+    let answer = match command {
+        Command::Set { key, value } => node.set(key, value).map(|revision| format!("ok {revision}")),
+        Command::Get { key } => node.get_with(key.into(), Read::Linearizable).map(read),
+        Command::GetLocal { key } => node.get_with(key.into(), Read::Local).map(read),
+        Command::Delete { key } => node.delete(key).map(|deleted| {
             format!("ok {} {}", deleted.revision, if deleted.found { "found" } else { "absent" })
         }),
-        Request::Cas { key, old, new } => {
+        Command::Cas { key, old, new } => {
             let expect = old.map_or(Expect::Absent, Expect::value);
-            let swap = node.submit(Command::compare_and_set(key, expect, new)).map(Swap::from);
-            swap.map(|swap| match swap {
+            node.compare_and_set(key, expect, new).map(|swap| match swap {
                 Swap::Swapped { revision } => format!("ok {revision}"),
                 Swap::Mismatch { actual: Some(actual), .. } => format!("mismatch {actual}"),
                 Swap::Mismatch { actual: None, .. } => "mismatch absent".into(),
             })
         }
-        Request::Add { key, by } => batch::add(node, key, by),
-        Request::Batch(batch) => batch::batch(node, batch),
-        Request::SetExpiring { key, value, ttl } => expiry::set(node, key, value, ttl),
-        Request::Expire { key, expiry } => expiry::expire(node, key, expiry),
-        Request::Ttl { key } => expiry::ttl(node, &key),
-        Request::Lock { .. } => Ok(error_reply(expiry::LOCK_NEEDS_COMMAND)),
-        Request::Scan { range, limit } => ranges::scan(node, range, limit),
-        Request::Count { range } => ranges::count(node, &range),
-        Request::Changes { range, after, within } => {
+        Command::Add { key, by } => batch::add(node, key, by),
+        Command::Batch(batch) => batch::batch(node, batch),
+        Command::SetExpiring { key, value, ttl } => expiry::set(node, key, value, ttl),
+        Command::Expire { key, expiry } => expiry::expire(node, key, expiry),
+        Command::Ttl { key } => expiry::ttl(node, &key),
+        Command::Lock { .. } => Ok(error_reply(expiry::LOCK_NEEDS_COMMAND)),
+        Command::Scan { range, limit } => ranges::scan(node, range, limit),
+        Command::Count { range } => ranges::count(node, &range),
+        Command::Changes { range, after, within } => {
             return ranges::changes(node, range, after, within, is_caller_waiting).unwrap_or_else(failed);
         }
-        Request::Watch { .. } => Ok(error_reply("`watch` works at a terminal: use `changes`")),
-        Request::Backup { file } => ranges::backup(node, &file),
-        Request::Peers | Request::Leader | Request::Metrics if node.is_client() => Err(not_for_clients()),
-        Request::State => return node.view().map_or_else(failed, state),
-        Request::Peers => Ok(json(&node.peers())),
-        Request::Members => node.members().map(|members| json(&members)),
-        Request::Leader => Ok(leader(node)),
-        Request::Status => node.status().map(|status| json(&Explained::from(status))),
-        Request::Metrics => Ok(json(&node.metrics())),
-        Request::Snapshot => node.snapshot_while(is_caller_waiting).map(|revision| format!("ok {revision}")),
-        Request::Transfer { mut to } => to
+        Command::Watch { .. } => Ok(error_reply("`watch` works at a terminal: use `changes`")),
+        Command::Backup { file } => ranges::backup(node, &file),
+        Command::Peers | Command::Leader | Command::Metrics | Command::Slow if node.is_client() => Err(not_for_clients()),
+        Command::State => return node.view().map_or_else(failed, state),
+        Command::Peers => Ok(json(&node.peers())),
+        Command::Members => node.members().map(|members| json(&members)),
+        Command::Leader => Ok(leader(node)),
+        Command::Status => node.status().map(|status| json(&Explained::from(status))),
+        Command::Metrics => Ok(json(&node.metrics())),
+        Command::Snapshot => node.snapshot(is_caller_waiting).map(|revision| format!("ok {revision}")),
+        Command::Transfer { mut to } => to
             .iter_mut()
             .try_for_each(|name| members::resolve(node, name))
             .and_then(|()| node.transfer_leadership(to.as_ref(), TRANSFER_TIMEOUT))
             .map(|()| "ok".to_owned()),
-        Request::Change(change) => members::change(node, change, is_caller_waiting),
-        Request::Recover => {
+        Command::Change(change) => members::change(node, change, is_caller_waiting),
+        Command::Recover => {
             node.recover_accepting_data_loss(RECOVER_TIMEOUT).map(|revision| format!("ok {revision}"))
         }
-        Request::Reload => match node.reload() {
+        Command::Reload => match node.reload() {
             Ok(()) => Ok("ok".to_owned()),
             Err(error) => Ok(text::one_line(&format!("refused: {error}"))),
         },
-        Request::Help => Ok(super::list_in_one_line()),
-        Request::Quit => {
+        Command::Help => Ok(super::list_in_one_line()),
+        Command::Shutdown => {
             node.quit();
             Ok(BYE.to_owned())
         }
+        Command::Slow => node.status().map(|status| json(&reports::slow(status.latencies()))),
+        Command::Largest => node.view().map(|view| json(&reports::largest(&view))),
+        Command::Health => {
+            let get = async |key, read| node.get_with(key, read);
+            Ok(wait(health::health(node.is_client(), get, async || node.status())))
+        }
+        Command::Locks => return locks::list(node).unwrap_or_else(failed),
+        Command::ForceUnlock { name, token } => locks::force_unlock(node, &name, token),
+        Command::DeletePrefix { prefix, is_dry_run: true, .. } => deletion::count(node, &prefix),
+        Command::DeletePrefix { prefix, saves_copy, is_dry_run: false } => {
+            deletion::delete_prefix(node, &prefix, saves_copy, is_caller_waiting)
+        }
+        Command::Run(given) => match given.row.action {
+            Action::Run(run) if given.row.is_for_clients() || !node.is_client() => {
+                return run(node, &given, is_caller_waiting).unwrap_or_else(failed);
+            }
+            _ => Err(not_for_clients()),
+        },
     };
     answer.map_or_else(failed, Response::from)
 }
 
-/// Waits while the node recovers its data, since commands should see all of it. That may take forever, for
-/// example if the disk is full. So `quit` is carried out at once, and commands that only show the state wait
-/// for a short time. Returns `false` if the caller has left meanwhile.
-pub(crate) fn wait_for_start(node: &dyn Operate, request: &Request, is_caller_waiting: Awaited<'_>) -> bool {
-    let only_reads_status = matches!(
-        request,
-        Request::Peers
-            | Request::Members
-            | Request::Leader
-            | Request::Status
-            | Request::Metrics
-            | Request::Help
-    );
-    let mut left = only_reads_status.then_some(MAX_START_POLLS);
+/// Waits while the node recovers its data, since commands should see all of it. That may take forever, for example if the disk is
+/// full. Returns `false` if the caller has left meanwhile.
+pub(crate) fn wait_for_start(node: &dyn Operate, is_caller_waiting: Awaited<'_>) -> bool {
+    wait_while_opening(node, None, is_caller_waiting)
+}
+
+/// Returns after how many checks a command is answered although the node still recovers its data; `None` if it needs the keys.
+fn start_polls(command: &Command) -> Option<u32> {
+    match command {
+        Command::Shutdown | Command::Slow | Command::Largest | Command::Health => Some(0),
+        Command::Run(given) if given.row.group == Group::Node => Some(0),
+        Command::Peers | Command::Members | Command::Leader | Command::Status | Command::Metrics | Command::Help => {
+            Some(MAX_START_POLLS)
+        }
+        _ => None,
+    }
+}
+
+fn wait_while_opening(node: &dyn Operate, mut left: Option<u32>, is_caller_waiting: Awaited<'_>) -> bool {
     let is_opening = || {
         let status = node.status();
         status.is_ok_and(|status| status.standing == Standing::Opening && status.trouble.is_none())

@@ -1,11 +1,9 @@
 //! A valid command, from a line or from separate words.
 
 use super::expiry::protect_lock;
-use super::kinds::Further;
-use super::request::Request;
 use super::row::{Action, Group};
 use super::syntax::{self, Reading};
-use super::{Arguments, CallerCommand, Command, Mistake, Operate, Response, error_reply, text};
+use super::{Arguments, CallerCommand, Command, Mistake, Operate, Response, answer, error_reply, text};
 use crate::disk::text_files::describe_lookalike;
 
 /// A valid command.
@@ -56,20 +54,14 @@ impl Call {
             given.typed().filter(|(kind, _)| kind.is_key()).try_for_each(|(_, key)| protect_lock(key))?;
         }
         let (for_node, mut for_caller) = match given.row.action {
-            Action::Run(_) => (Some(Command::Further(Further(given.clone()))), None),
-            Action::Request(make) => (Some(Command::Request(make(&given)?)), None),
+            Action::Run(_) => (Some(Command::Run(given.clone())), None),
             Action::Command(make) => (Some(make(&given)?), None),
             Action::Caller(make) => (None, Some(make(&given))),
         };
-        if let Some(Command::Request(Request::Backup { file })) = &for_node {
+        if let Some(Command::Backup { file }) = &for_node {
             for_caller = Some(CallerCommand::Backup { file: file.clone() });
         }
         Ok(Call { given, warning, for_node, for_caller })
-    }
-
-    /// Returns the request, if this is one.
-    pub fn request(&self) -> Option<&Request> {
-        if let Some(Command::Request(request)) = &self.for_node { Some(request) } else { None }
     }
 
     /// Returns the same command with `--dry-run`, if it can have that flag and lacks it.
@@ -81,11 +73,7 @@ impl Call {
 
     /// Returns a line that a node reads as exactly this command.
     pub fn line(&self) -> Vec<u8> {
-        match self.request() {
-            // Older nodes know only this name.
-            Some(Request::Quit) => "quit".into(),
-            _ => syntax::write_line(&self.given, |_| true),
-        }
+        syntax::write_line(&self.given, |_| true)
     }
 
     /// Returns such a line that a person can read and type.
@@ -98,7 +86,7 @@ impl Call {
     pub fn answer(&self, node: &dyn Operate) -> Response {
         self.clone()
             .into_command()
-            .map_or_else(|why| error_reply(&why).into(), |command| command.answer_while(node, &|| true))
+            .map_or_else(|why| error_reply(&why).into(), |command| answer(node, command, &|| true))
     }
 
     pub(super) fn into_command(self) -> Result<Command, String> {

@@ -7,36 +7,14 @@ use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
-    Backup, BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics,
-    NodeId, Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics,
+    NodeId, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
 };
 
-use super::expiry::COMMAND_GRACE;
-use super::operate::{Held, Operate, caller_has_left, not_for_clients};
+use super::operate::{Operate, caller_has_left, not_for_clients};
 use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, wait};
+use crate::api::results::{Deleted, Swap};
 use crate::net::renewal::RenewalError;
-
-impl Held for Lock {
-    fn token(&self) -> u64 {
-        self.token()
-    }
-
-    fn is_ending(&self) -> bool {
-        self.lease().remaining() <= COMMAND_GRACE
-    }
-
-    fn remaining(&self) -> Option<Duration> {
-        Some(self.lease().remaining())
-    }
-
-    fn is_void(&self) -> bool {
-        self.lease().is_void()
-    }
-
-    fn unlock(self: Box<Self>) -> Result<(), Error> {
-        wait(Lock::unlock(*self))
-    }
-}
 
 impl Handle {
     /// Returns this handle, or an error if it belongs to a client.
@@ -70,8 +48,16 @@ impl<N: AsRef<Handle>> Operate for N {
         self.as_ref().is_client()
     }
 
-    fn submit(&self, command: Command) -> Result<Outcome, Error> {
-        wait(self.as_ref().submit(command))
+    fn set(&self, key: Vec<u8>, value: Vec<u8>) -> Result<u64, Error> {
+        wait(self.as_ref().set(key, value)).map(|commit| commit.revision)
+    }
+
+    fn delete(&self, key: Vec<u8>) -> Result<Deleted, Error> {
+        wait(self.as_ref().delete(key))
+    }
+
+    fn compare_and_set(&self, key: Vec<u8>, expect: Expect, value: Vec<u8>) -> Result<Swap, Error> {
+        wait(self.as_ref().compare_and_set(key, expect, value))
     }
 
     fn batch(&self, batch: Batch) -> Result<BatchResult, Error> {
@@ -84,10 +70,10 @@ impl<N: AsRef<Handle>> Operate for N {
         ttl: Duration,
         timeout: Duration,
         is_caller_waiting: Awaited<'_>,
-    ) -> Result<Option<Box<dyn Held>>, Error> {
+    ) -> Result<Option<Lock>, Error> {
         let handle = self.as_ref();
         let held = wait(handle.wait_for_lock(name, ttl, Some(handle.now() + timeout), is_caller_waiting))?;
-        Ok(held.inspect(Lock::lend).map(|held| Box::new(held) as Box<dyn Held>))
+        Ok(held.inspect(Lock::lend))
     }
 
     fn get_with(&self, key: Bytes, read: Read) -> Result<Option<Versioned>, Error> {
@@ -150,11 +136,7 @@ impl<N: AsRef<Handle>> Operate for N {
         self.as_ref().metrics()
     }
 
-    fn snapshot(&self) -> Result<u64, Error> {
-        self.snapshot_while(&|| true)
-    }
-
-    fn snapshot_while(&self, is_caller_waiting: Awaited<'_>) -> Result<u64, Error> {
+    fn snapshot(&self, is_caller_waiting: Awaited<'_>) -> Result<u64, Error> {
         let handle = self.as_ref().require_node()?;
         handle.wait_while(handle.snapshot(), is_caller_waiting)
     }
@@ -163,11 +145,7 @@ impl<N: AsRef<Handle>> Operate for N {
         wait(self.as_ref().require_node()?.with_timeout(timeout).transfer_leadership(to))
     }
 
-    fn submit_change(&self, change: MemberChange, timeout: Duration) -> Result<u64, Error> {
-        self.submit_change_while(change, timeout, &|| true)
-    }
-
-    fn submit_change_while(
+    fn submit_change(
         &self,
         change: MemberChange,
         timeout: Duration,

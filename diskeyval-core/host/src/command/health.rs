@@ -115,7 +115,7 @@ pub(crate) async fn health(
     let verdict = match (status().await.map(|status| Verdict::of(&status)), obstacle) {
         (Ok(verdict), None) => verdict.line(),
         (Ok(verdict), Some(error)) => verdict.line_after(&why(error)),
-        // The node of a client is too old to tell.
+        // The node serves, and refuses to tell this client more.
         (Err(error), None) if is_client && !error.is_retryable() => error.to_string(),
         (Err(error), _) => format!("{UNHEALTHY}: {}", why(error)),
     };

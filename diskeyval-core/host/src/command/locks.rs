@@ -83,7 +83,7 @@ fn host_of(place: &Place, status: Option<&Status>, hosts: &Hosts) -> Option<Stri
 
 pub(super) fn list(node: &dyn Operate) -> Result<Response, Error> {
     let places = places(node, QUEUES.as_bytes())?;
-    // An older node tells a client no status, and so no ages.
+    // A client may not be allowed to read the status, which has the ages.
     let status = node.status().ok();
     let hosts = status.as_ref().map(Hosts::of).unwrap_or_default();
     Ok(Response::lazy(move |f| {

@@ -55,7 +55,7 @@ pub(super) fn change(
     match mistake {
         Some(why) => Ok(format!("refused: {why}")),
         None => node
-            .submit_change_while(change, CHANGE_TIMEOUT, is_caller_waiting)
+            .submit_change(change, CHANGE_TIMEOUT, is_caller_waiting)
             .map(|revision| format!("ok {revision}")),
     }
 }

@@ -5,123 +5,72 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
-    Backup, BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics,
-    NodeId, Outcome, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics,
+    NodeId, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned, View, Watched,
 };
 use serde::Serialize;
 
 use super::response::Response;
 use super::text;
 pub use crate::api::handle::Awaited;
+use crate::api::handle::Lock;
+use crate::api::results::{Deleted, Swap};
 use crate::net::renewal::RenewalError;
 
-/// A lock that a command needs. It is released when it is dropped.
-pub trait Held: Send {
-    /// Returns the fencing token.
-    fn token(&self) -> u64;
-    /// Returns `true` if another process can have the lock after [`COMMAND_GRACE`](super::COMMAND_GRACE), or has it.
-    fn is_ending(&self) -> bool;
-    /// Returns how long the lock is held at least, if it is not renewed any more; `None` if that is not known.
-    fn remaining(&self) -> Option<Duration> {
-        None
-    }
-    /// Returns `true` if the lock excludes nobody any more.
-    fn is_void(&self) -> bool;
-    /// Releases the lock.
-    ///
-    /// # Errors
-    /// [`Refusal::LeaseEnded`] if it was lost before.
-    fn unlock(self: Box<Self>) -> Result<(), Error>;
-}
-
-/// A node that commands are sent to. Calls block until the node has answered. Each corresponds to the method
-/// of the same name of an adapter's `Node`.
+/// A node or client that commands are sent to. Calls block until it has answered. Each corresponds to the method of the same name of
+/// an adapter's `Node`. Every handle implements this; tests do, to let other programs write between the steps of a command.
 #[allow(missing_docs)]
 pub trait Operate {
     fn id(&self) -> &NodeId;
     /// Returns `true` if this is a client of nodes, which can carry out commands about keys only.
-    fn is_client(&self) -> bool {
-        false
-    }
-    fn submit(&self, command: Command) -> Result<Outcome, Error>;
-    fn batch(&self, batch: Batch) -> Result<BatchResult, Error> {
-        drop(batch);
-        Err(Refusal::NotYet { why: "this program has no batches".to_owned() }.into())
-    }
-    /// Takes a lock and returns its guard. Waits for `wait` at most.
+    fn is_client(&self) -> bool;
+    /// Returns the revision.
+    fn set(&self, key: Vec<u8>, value: Vec<u8>) -> Result<u64, Error>;
+    fn delete(&self, key: Vec<u8>) -> Result<Deleted, Error>;
+    fn compare_and_set(&self, key: Vec<u8>, expect: Expect, value: Vec<u8>) -> Result<Swap, Error>;
+    fn batch(&self, batch: Batch) -> Result<BatchResult, Error>;
+    /// Takes a lock for another process. Waits for `timeout` at most.
     fn hold(
         &self,
         name: &[u8],
         ttl: Duration,
-        wait: Duration,
+        timeout: Duration,
         is_caller_waiting: Awaited<'_>,
-    ) -> Result<Option<Box<dyn Held>>, Error> {
-        let _ = (name, ttl, wait, is_caller_waiting);
-        Err(Refusal::NotYet { why: "this program has no locks".to_owned() }.into())
-    }
+    ) -> Result<Option<Lock>, Error>;
     fn get_with(&self, key: Bytes, read: Read) -> Result<Option<Versioned>, Error>;
     fn view(&self) -> Result<View, Error>;
     fn view_with(&self, read: Read) -> Result<View, Error>;
     /// Returns a page of a linearizable scan.
-    fn scan(&self, scan: Scan) -> Result<Page, Error> {
-        Ok(self.view_with(Read::Linearizable)?.scan(&scan))
-    }
+    fn scan(&self, scan: Scan) -> Result<Page, Error>;
     /// Returns the present position, for a watch of a range from now on.
-    fn position(&self, range: &KeyRange) -> Result<Position, Error> {
-        let _ = range;
-        Ok(self.view_with(Read::Local)?.position())
-    }
+    fn position(&self, range: &KeyRange) -> Result<Position, Error>;
     /// Waits for updates of a range after a position.
     fn watched(&self, range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
     /// Returns a linearizable backup.
     fn backup(&self) -> Result<BackupStream, Error>;
     /// Counts a backup that the caller has saved.
-    #[doc(hidden)]
-    fn note_backup(&self) {}
+    fn note_backup(&self);
     /// Returns the flight recording; `None` if the node has no flight recorder.
-    fn record(&self) -> Option<FlightRecording> {
-        None
-    }
+    fn record(&self) -> Option<FlightRecording>;
     fn peers(&self) -> Vec<Peer>;
     fn members(&self) -> Result<Vec<MemberStatus>, Error>;
     fn leader_id(&self) -> Option<NodeId>;
     fn status(&self) -> Result<Status, Error>;
     fn metrics(&self) -> Metrics;
-    fn snapshot(&self) -> Result<u64, Error>;
-    /// Works like `snapshot`, but stops waiting if the caller leaves. The snapshot goes on.
-    #[doc(hidden)]
-    fn snapshot_while(&self, is_caller_waiting: Awaited<'_>) -> Result<u64, Error> {
-        let _ = is_caller_waiting;
-        self.snapshot()
-    }
+    /// Stops waiting if the caller leaves. The snapshot goes on.
+    fn snapshot(&self, is_caller_waiting: Awaited<'_>) -> Result<u64, Error>;
     fn transfer_leadership(&self, to: Option<&NodeId>, timeout: Duration) -> Result<(), Error>;
-    fn submit_change(&self, change: MemberChange, timeout: Duration) -> Result<u64, Error>;
-    /// Works like `submit_change`, but stops waiting if the caller leaves. The change goes on.
-    #[doc(hidden)]
-    fn submit_change_while(
+    /// Stops waiting if the caller leaves. The change goes on.
+    fn submit_change(
         &self,
         change: MemberChange,
         timeout: Duration,
         is_caller_waiting: Awaited<'_>,
-    ) -> Result<u64, Error> {
-        let _ = is_caller_waiting;
-        self.submit_change(change, timeout)
-    }
+    ) -> Result<u64, Error>;
     /// The permission ends if the caller leaves.
-    fn init(&self, timeout: Duration, is_caller_waiting: Awaited<'_>) -> Result<bool, Error> {
-        let _ = (timeout, is_caller_waiting);
-        Err(Refusal::NotYet { why: "this program has no `init`".to_owned() }.into())
-    }
+    fn init(&self, timeout: Duration, is_caller_waiting: Awaited<'_>) -> Result<bool, Error>;
     /// Returns the first revision of the new cluster.
-    fn init_from(
-        &self,
-        backup: Backup,
-        timeout: Duration,
-        is_caller_waiting: Awaited<'_>,
-    ) -> Result<u64, Error> {
-        let _ = (backup, timeout, is_caller_waiting);
-        Err(Refusal::NotYet { why: "this program has no `init`".to_owned() }.into())
-    }
+    fn init_from(&self, backup: Backup, timeout: Duration, is_caller_waiting: Awaited<'_>) -> Result<u64, Error>;
     /// Returns the first revision of the new cluster.
     fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error>;
     fn reload(&self) -> Result<(), RenewalError>;

@@ -2,7 +2,6 @@
 
 use diskeyval_proto::Error;
 
-use super::request::Request;
 use super::{Arguments, Awaited, CallerCommand, Command, Operate, Response};
 
 /// A command.
@@ -14,6 +13,8 @@ pub struct Row {
     pub(super) answers: &'static str,
     /// What `--help` says beyond that, and an error about the form.
     pub(super) notes: &'static str,
+    /// In a line, quotation marks are a part of a key, unless the line begins with `quoted`.
+    pub(super) has_bare_keys: bool,
     pub(super) group: Group,
     pub(super) access: Access,
     pub(super) action: Action,
@@ -47,9 +48,7 @@ pub(super) type Run = fn(&dyn Operate, &Arguments, Awaited<'_>) -> Result<Respon
 pub(super) enum Action {
     /// Answers with one line. New commands are of this kind.
     Run(Run),
-    /// Makes a variant of the public type.
-    Request(fn(&Arguments) -> Result<Request, String>),
-    /// The same for the other public type.
+    /// Reads the arguments at once, so that `ctl` finds a mistake without a node.
     Command(fn(&Arguments) -> Result<Command, String>),
     /// The command needs the files or the output of its caller.
     Caller(fn(&Arguments) -> CallerCommand),
@@ -101,6 +100,10 @@ impl Row {
         Row { notes, ..self }
     }
 
+    pub(super) const fn with_bare_keys(self) -> Row {
+        Row { has_bare_keys: true, ..self }
+    }
+
     /// Returns the first word. Several rows can share it.
     pub fn name(&self) -> &'static str {
         self.form.split(' ').next().unwrap_or_default()
@@ -114,10 +117,6 @@ impl Row {
     /// Returns `true` if a remote client can call the command.
     pub fn is_for_clients(&self) -> bool {
         matches!(self.access, Access::AnyReads | Access::AnyWrites)
-    }
-
-    pub(super) const fn is_request(&self) -> bool {
-        matches!(self.action, Action::Request(_))
     }
 
     /// Returns the flag that tells this row from others of its name.

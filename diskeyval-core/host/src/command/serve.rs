@@ -1,14 +1,14 @@
 //! Answers commands line by line, in order.
 
-use std::io::{self, BufRead, Write};
+use std::io::{self, Write};
 use std::ops::ControlFlow;
 
 use diskeyval_proto::Limits;
 
+use super::answer::answer;
 use super::kinds::Command;
-use super::line::{Line, read_line};
+use super::line::Line;
 use super::operate::{Awaited, Operate, error_reply};
-use super::request::Request;
 use super::response::{BYE, Response};
 
 /// The reply to a line.
@@ -25,12 +25,6 @@ pub enum Reply {
 }
 
 /// Carries out the command in a line that was read with this limit.
-pub fn reply(node: &impl Operate, line: &Line, longest: usize) -> Reply {
-    respond(node, line, longest, &|| true)
-        .map_or_else(|reply| reply, |response| Reply::Answer(response.to_string()))
-}
-
-/// Works like [`reply`], without building the whole answer.
 ///
 /// # Errors
 /// The reply to a line that is invalid, or asks the node nothing.
@@ -45,30 +39,11 @@ pub fn respond(
         Line::TooLong => Reply::Answer(error_reply(&format!("the line is longer than {longest} bytes"))),
         Line::Whole(line) => match Command::parse(line) {
             Ok(None) => Reply::None,
-            Ok(Some(Command::Request(Request::Quit))) => Reply::Quit,
-            Ok(Some(command)) => return Ok(command.answer_while(node, is_caller_waiting)),
+            Ok(Some(Command::Shutdown)) => Reply::Quit,
+            Ok(Some(command)) => return Ok(answer(node, command, is_caller_waiting)),
             Err(why) => Reply::Answer(error_reply(&why)),
         },
     })
-}
-
-/// Answers commands until `quit`, the end of the input, or the end of the node, when `node` returns `None`.
-///
-/// # Errors
-/// Those of the input or the output.
-pub fn serve<N: Operate>(
-    node: impl Fn() -> Option<N>,
-    longest: usize,
-    input: &mut impl BufRead,
-    output: &mut impl Write,
-) -> io::Result<()> {
-    loop {
-        let line = read_line(input, longest)?;
-        let Some(node) = node() else { return Ok(()) };
-        if answer_line(&node, &line, longest, output, &|| true)?.is_break() {
-            return Ok(());
-        }
-    }
 }
 
 /// Answers one line for a caller that may disconnect. Breaks after `quit` and at the end of the input.

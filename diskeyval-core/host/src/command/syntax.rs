@@ -12,7 +12,7 @@ mod words;
 use super::row::Row;
 use super::table::TABLE;
 use super::{Arguments, Mistake};
-pub(super) use lines::{QUOTED, read_line, read_request, write_line};
+pub(super) use lines::{QUOTED, read_line, write_line};
 pub(super) use words::{read_list, read_words};
 
 /// A command, and why it is probably not the one that was meant.
@@ -22,10 +22,9 @@ pub(super) type Reading = (Arguments, Option<String>);
 fn rows_for<'w>(
     name: &[u8],
     rest: impl Iterator<Item = &'w [u8]>,
-    is_known: fn(&Row) -> bool,
 ) -> Result<Vec<&'static Row>, Mistake> {
     let named: Vec<&Row> =
-        TABLE.iter().filter(|row| row.name().as_bytes() == name && is_known(row)).collect();
+        TABLE.iter().filter(|row| row.name().as_bytes() == name).collect();
     let Some(first) = named.first() else { return Err(no_command(name).into()) };
     let mut flags = rest.map_while(|word| named.iter().find_map(|row| row.flag(word)));
     let flag = flags.find(|flag| named.iter().any(|row| row.required_flag() == Some(flag)));
@@ -33,7 +32,7 @@ fn rows_for<'w>(
     if rows.is_empty() { Err(first.wrong_form().into()) } else { Ok(rows) }
 }
 
-/// `ctl` knows an older node by the beginning of this text.
+/// By the beginning of this text, `ctl` knows that a node lacks a command.
 pub(super) fn no_command(name: &[u8]) -> String {
     let shown: String = String::from_utf8_lossy(name).chars().take(40).collect();
     format!("{shown:?} is no command: `help` lists them")

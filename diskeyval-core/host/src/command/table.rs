@@ -1,7 +1,6 @@
 //! All commands. A new one is a row here, and the function that [`Action::Run`] names. Its syntax, its help, its completion and the
 //! check of its caller follow from the row.
 
-use super::request::{self, Request};
 use super::row::Access::{self, AnyReads, AnyWrites, OperatorReads, OperatorWrites};
 use super::row::Group::{self, Keys, Locks, Members, Moving, Node, Prefixes};
 use super::row::{Action, Row};
@@ -16,7 +15,7 @@ const fn row(
     answers: &'static str,
     action: Action,
 ) -> Row {
-    Row { form, does, answers, notes: "", group, access, action }
+    Row { form, does, answers, notes: "", has_bare_keys: false, group, access, action }
 }
 
 #[rustfmt::skip]
@@ -24,39 +23,39 @@ pub(super) static TABLE: &[Row] = &[
     row("health", Node, AnyReads, "whether the node serves, and all is well", "healthy: | degraded: | unhealthy: WHY",
         Action::Command(|_| Ok(Command::Health))),
     row("set K V", Keys, AnyWrites, "gives K the value V", "ok REVISION",
-        Action::Request(|given| Ok(Request::Set { key: given.bytes(0), value: given.bytes(1) })))
-        .notes("`setfile K FILE` takes the value from a file, and `setex` gives a TTL"),
+        Action::Command(|given| Ok(Command::Set { key: given.bytes(0), value: given.bytes(1) })))
+        .notes("`setfile K FILE` takes the value from a file, and `setex` gives a TTL").with_bare_keys(),
     row("get K", Keys, AnyReads, "reads K, linearizable", "value V | absent",
-        Action::Request(|given| Ok(Request::Get { key: given.bytes(0) }))),
+        Action::Command(|given| Ok(Command::Get { key: given.bytes(0) }))).with_bare_keys(),
     row("get --raw K", Keys, AnyReads, "prints only the bytes of the value", "only the bytes of its value",
         Action::Caller(|given| CallerCommand::GetRaw { key: given.bytes(0) })),
     row("getlocal K", Keys, AnyReads, "reads K as this node knows it, which may be stale", "value V | absent",
-        Action::Request(|given| Ok(Request::GetLocal { key: given.bytes(0) }))),
+        Action::Command(|given| Ok(Command::GetLocal { key: given.bytes(0) }))).with_bare_keys(),
     row("setfile K FILE", Keys, AnyWrites, "gives K the content of FILE (-: stdin)", "ok REVISION",
         Action::Caller(|given| CallerCommand::SetFile { key: given.bytes(0), file: given.file(1) })),
     row("delete K", Keys, AnyWrites, "removes K", "ok REVISION found | ok REVISION absent",
-        Action::Request(|given| Ok(Request::Delete { key: given.bytes(0) }))),
+        Action::Command(|given| Ok(Command::Delete { key: given.bytes(0) }))).with_bare_keys(),
     row("cas K OLD NEW", Keys, AnyWrites, "sets K to NEW if it is OLD (-: absent)", "ok REVISION | mismatch REVISION|absent",
-        Action::Request(request::cas))
-        .notes("like `set`, it removes the TTL of K"),
+        Action::Command(kinds::cas))
+        .notes("like `set`, it removes the TTL of K").with_bare_keys(),
     row("add K BY", Keys, AnyWrites, "adds BY to the number in K", "ok REVISION VALUE",
-        Action::Request(|given| Ok(Request::Add { key: given.bytes(0), by: given.parsed(1)? }))),
+        Action::Command(|given| Ok(Command::Add { key: given.bytes(0), by: given.parsed(1)? }))).with_bare_keys(),
     row("batch JSON", Keys, AnyWrites, "all or none of [{\"set\":\"K\",\"value\":\"V\"},{\"delete\":\"K\"}]", "JSON",
-        Action::Request(|given| Ok(Request::Batch(batch::parse(&given.bytes(0))?))))
+        Action::Command(|given| Ok(Command::Batch(batch::parse(&given.bytes(0))?))))
         .notes("further operations are {\"check\":\"K\",\"revision\":N} and {\"add\":\"K\",\"by\":N}"),
     row("setex SECONDS K V", Keys, AnyWrites, "gives K the value V, and deletes K after that time", "ok REVISION",
-        Action::Request(|given| Ok(Request::SetExpiring { ttl: given.ttl(0)?, key: given.bytes(1), value: given.bytes(2) }))),
+        Action::Command(|given| Ok(Command::SetExpiring { ttl: given.ttl(0)?, key: given.bytes(1), value: given.bytes(2) }))).with_bare_keys(),
     row("expire K SECONDS|never", Keys, AnyWrites, "changes when K expires", "ok REVISION found | ok REVISION absent",
-        Action::Request(request::expire)),
+        Action::Command(kinds::expire)).with_bare_keys(),
     row("ttl K", Keys, OperatorReads, "the time to live (TTL) that K has left", "ttl SECONDS | ttl none | absent",
-        Action::Request(|given| Ok(Request::Ttl { key: given.bytes(0) }))),
+        Action::Command(|given| Ok(Command::Ttl { key: given.bytes(0) }))).with_bare_keys(),
     row("history K [LIMIT]", Keys, OperatorReads, "earlier values of K, the latest first", "JSON",
         Action::Run(history::of_key))
         .notes("it shows 100 values unless LIMIT is given, as far as the history of this node reaches"),
     row("lock K SECONDS", Locks, AnyWrites, "with COMMAND... after it: runs that while it holds the lock K", "as COMMAND",
-        Action::Request(|given| Ok(Request::Lock { name: given.bytes(0), ttl: given.ttl(1)? })))
+        Action::Command(|given| Ok(Command::Lock { name: given.bytes(0), ttl: given.ttl(1)? })))
         .notes("`diskeyval ctl lock K SECONDS COMMAND...` waits that long for the lock, and releases it when COMMAND ends; so does \
-            `diskeyval client`"),
+            `diskeyval client`").with_bare_keys(),
     row("locks", Locks, AnyReads, "holders and waiters of all locks", "JSON",
         Action::Command(|_| Ok(Command::Locks))),
     row("unlock --force K [TOKEN]", Locks, AnyWrites, "takes the lock K from its holder", "ok TOKEN HOLDER",
@@ -66,16 +65,16 @@ pub(super) static TABLE: &[Row] = &[
     row("keys PREFIX", Prefixes, AnyReads, "all keys with this prefix (\"\": all)", "one key a line",
         Action::Caller(|given| CallerCommand::Keys { prefix: given.bytes(0) })),
     row("scan PREFIX [LIMIT]", Prefixes, AnyReads, "keys with this prefix and their values, 1000 at most", "JSON",
-        Action::Request(|given| Ok(Request::Scan { range: given.prefix(), limit: given.number(1) }))),
+        Action::Command(|given| Ok(Command::Scan { range: given.prefix(), limit: given.number(1) }))).with_bare_keys(),
     row("range FROM TO [LIMIT]", Prefixes, AnyReads, "keys from FROM on and before TO", "JSON",
-        Action::Request(request::range)),
+        Action::Command(kinds::range)).with_bare_keys(),
     row("count PREFIX", Prefixes, AnyReads, "number of keys with this prefix", "count N",
-        Action::Request(|given| Ok(Request::Count { range: given.prefix() }))),
+        Action::Command(|given| Ok(Command::Count { range: given.prefix() }))).with_bare_keys(),
     row("changes PREFIX POSITION [SECONDS]", Prefixes, AnyReads, "updates since POSITION (now), or waits for one", "JSON",
-        Action::Request(request::changes))
-        .notes("`now` is the present position"),
+        Action::Command(kinds::changes))
+        .notes("`now` is the present position").with_bare_keys(),
     row("watch PREFIX", Prefixes, AnyReads, "shows each update; at a prompt, until Enter", "",
-        Action::Request(|given| Ok(Request::Watch { range: given.prefix() }))),
+        Action::Command(|given| Ok(Command::Watch { range: given.prefix() }))).with_bare_keys(),
     row("delete --prefix PREFIX [--dry-run] [--no-copy]", Prefixes, AnyWrites, "removes all keys with this prefix", "ok REVISION COUNT",
         Action::Command(kinds::delete_prefix))
         .notes("the keys of locks stay; --dry-run only counts the keys; the node keeps a copy for `undo` for up to a day, unless --no-copy is given"),
@@ -85,7 +84,7 @@ pub(super) static TABLE: &[Row] = &[
             alone every key that has changed since, has expired or had a lease. It knows only this node's history and safety copies, so \
             a key returns if the node has forgotten that it was deleted again.; --dry-run shows what would be done"),
     row("backup FILE", Moving, OperatorReads, "writes all keys to a new file (-: stdout of `ctl`)", "ok REVISION",
-        Action::Request(|given| Ok(Request::Backup { file: given.file(0) }))),
+        Action::Command(|given| Ok(Command::Backup { file: given.file(0) }))),
     row("export PREFIX [FILE] [--local]", Moving, AnyReads, "keys with their values and TTLs, to a new file or stdout", "ok COUNT",
         Action::Caller(|given| CallerCommand::Export { prefix: given.bytes(0), file: given.file(1), is_local: given.has("--local") }))
         .notes("with --local, `ctl` exports what its node has, also without a majority"),
@@ -99,17 +98,17 @@ pub(super) static TABLE: &[Row] = &[
             deleted; stderr says how many keys stay absent or keep another value; --dry-run lists those there, and on stdout the keys \
             that would be set, each after the revision of its last write; sort the file, or this is slow"),
     row("quoted COMMAND \"K\"", Keys, AnyReads, "in a line: a command with K as a JSON string", "as COMMAND",
-        Action::Request(|_| Err(QUOTED.into()))),
+        Action::Command(|_| Err(QUOTED.into()))),
     row("state", Prefixes, OperatorReads, "all keys and values as this node knows them", "JSON",
-        Action::Request(|_| Ok(Request::State))),
+        Action::Command(|_| Ok(Command::State))),
     row("peers", Members, OperatorReads, "the other nodes that it was started with", "JSON",
-        Action::Request(|_| Ok(Request::Peers))),
+        Action::Command(|_| Ok(Command::Peers))),
     row("members", Node, AnyReads, "the members as this node knows them", "JSON",
-        Action::Request(|_| Ok(Request::Members))),
+        Action::Command(|_| Ok(Command::Members))),
     row("leader", Node, OperatorReads, "the leader, if one is known", "JSON",
-        Action::Request(|_| Ok(Request::Leader))),
+        Action::Command(|_| Ok(Command::Leader))),
     row("status", Node, AnyReads, "the verdict, the members, and all else that the node knows", "JSON",
-        Action::Request(|_| Ok(Request::Status))),
+        Action::Command(|_| Ok(Command::Status))),
     row("usage [PREFIX]", Node, OperatorReads, "keys and bytes for each next segment after the prefix", "JSON",
         Action::Run(usage::usage)),
     row("clients", Node, OperatorReads, "reads, writes and cost of each caller of this node", "JSON",
@@ -119,25 +118,25 @@ pub(super) static TABLE: &[Row] = &[
     row("slow", Node, OperatorReads, "the slowest requests and fsyncs of ten minutes", "JSON",
         Action::Command(|_| Ok(Command::Slow))),
     row("metrics", Node, OperatorReads, "the counters of this node", "JSON",
-        Action::Request(|_| Ok(Request::Metrics))),
+        Action::Command(|_| Ok(Command::Metrics))),
     row("record FILE", Node, OperatorReads, "writes the flight recording to a new file", "ok BYTES",
         Action::Caller(|given| CallerCommand::Record { file: given.file(0) })),
     row("snapshot", Node, OperatorWrites, "writes a snapshot of the state now", "ok REVISION",
-        Action::Request(|_| Ok(Request::Snapshot))),
+        Action::Command(|_| Ok(Command::Snapshot))),
     row("transfer [ID]", Node, OperatorWrites, "transfers leadership to ID, or to the most up-to-date voter", "ok",
-        Action::Request(request::transfer))
+        Action::Command(kinds::transfer))
         .notes("here and in changes of the members, a host with one replica can stand for its ID"),
     row("add ID[=HOST:PORT]", Members, OperatorWrites, "ID is brought up to date, and does not vote", "ok REVISION",
-        Action::Request(request::change)),
+        Action::Command(kinds::change)),
     row("promote ID", Members, OperatorWrites, "ID votes, once it has caught up", "ok REVISION",
-        Action::Request(request::change)),
+        Action::Command(kinds::change)),
     row("remove ID", Members, OperatorWrites, "ID is no member any more, and ends", "ok REVISION",
-        Action::Request(request::change)),
+        Action::Command(kinds::change)),
     row("reconfigure ID[=HOST:PORT]...", Members, OperatorWrites, "these vote, and no others", "ok REVISION",
-        Action::Request(request::change))
+        Action::Command(kinds::change))
         .notes("name every voter that the cluster shall have"),
     row("address ID=HOST:PORT", Members, OperatorWrites, "ID is dialled there", "ok REVISION",
-        Action::Request(request::change)),
+        Action::Command(kinds::change)),
     row("init", Node, OperatorWrites, "starts a new, empty cluster; once, at any node", "ok | exists",
         Action::Run(init::init))
         .notes("it waits up to 60 s for the other nodes, or for --timeout-ms; after a loss of all data, fencing tokens would begin \
@@ -147,16 +146,16 @@ pub(super) static TABLE: &[Row] = &[
         .notes("this is for replicas with discovery that have lost all data, and keeps fencing tokens rising; fixed members use \
             `diskeyval restore`"),
     row("recover --accept-data-loss", Moving, OperatorWrites, "forces a new cluster, if a majority is lost for good", "ok REVISION",
-        Action::Request(|_| Ok(Request::Recover)))
+        Action::Command(|_| Ok(Command::Recover)))
         .notes("writes that only the lost nodes have are gone then"),
     row("reload", Node, AnyWrites, "reads the files of secrets, certificates and passwords now", "ok",
-        Action::Request(|_| Ok(Request::Reload))),
+        Action::Command(|_| Ok(Command::Reload))),
     row("help", Node, AnyReads, "lists the commands", "",
-        Action::Request(|_| Ok(Request::Help))),
+        Action::Command(|_| Ok(Command::Help))),
     row("help COMMAND", Node, AnyReads, "explains one of them, as `COMMAND --help` does", "",
         Action::Run(help::in_one_line)),
     row("shutdown", Node, OperatorWrites, "stops the node in order", "bye",
-        Action::Command(|_| Ok(Command::Request(Request::Quit)))),
+        Action::Command(|_| Ok(Command::Shutdown))),
     row("quit", Node, AnyWrites, "leaves `client` or the prompt of `ctl`; else stops the node", "bye",
-        Action::Request(|_| Ok(Request::Quit))),
+        Action::Command(|_| Ok(Command::Shutdown))),
 ];

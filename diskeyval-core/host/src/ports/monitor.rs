@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use diskeyval_proto::{Config, Error, Instant, Metrics, NodeId, Refusal, Status};
+use diskeyval_proto::{Config, Error, Instant, Metrics, NodeId, Status};
 
 use crate::api::handle::wait;
 use crate::clock::Clock;
@@ -36,15 +36,11 @@ pub(crate) use openmetrics::{prometheus, prometheus_of_client};
 pub trait Observe {
     /// Returns whether the node is an admitted member, and no membership change is in progress.
     fn ready(&self) -> bool;
-    /// Waits until a linearizable read is answered, and returns why there was no answer in time. An adapter that does not have
-    /// this serves as long as it is [`ready`](Observe::ready).
+    /// Waits until a linearizable read is answered, and returns why there was no answer in time.
     ///
     /// # Errors
     /// Those of a read.
-    fn wait_serving(&self, _timeout: Duration) -> Result<(), Error> {
-        let why = || "the node is not admitted, or a membership change is in progress".into();
-        if self.ready() { Ok(()) } else { Err(Refusal::NotAdmitted { why: why() }.into()) }
-    }
+    fn wait_serving(&self, timeout: Duration) -> Result<(), Error>;
     /// Returns the counters.
     fn metrics(&self) -> Metrics;
     /// Returns the status, or `None` if the node does not answer in this time.

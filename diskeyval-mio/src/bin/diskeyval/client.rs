@@ -4,8 +4,7 @@ use std::fs;
 use std::io::{self, IsTerminal};
 use std::path::Path;
 
-use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Operate, update_line};
+use diskeyval_host::command::{Command, Operate, update_line};
 use diskeyval_host::{client_name, io_error_text, read_pem};
 use diskeyval_mio::{Client, ClientConfig, KeyRange, WatchEvent};
 use diskeyval_proto::internal::SmallSort;
@@ -27,7 +26,7 @@ pub(crate) fn run(args: &ClientArgs) -> Result<(), Failure> {
     }
     let client = Client::connect(config(args)?).map_err(explain)?;
     let done = match &call {
-        Some(call) if let Some(Request::Watch { range }) = call.request() => watch(&client, range.clone()),
+        Some(call) if let Some(Command::Watch { range }) = &call.for_node => watch(&client, range.clone()),
         Some(call) => commands::run(&mut InProcess::new(&client), call, Source::Arguments),
         None if io::stdin().is_terminal() => {
             prompt::talk(Owner::Client, Operate::id(&client).as_str(), || Ok(InProcess::new(&client)))

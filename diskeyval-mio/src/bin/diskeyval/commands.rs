@@ -12,8 +12,7 @@ use std::ffi::OsString;
 use std::io::{self, BufReader, ErrorKind, IsTerminal, Read, Write};
 
 use diskeyval_host::command::line::Line;
-use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{
+use diskeyval_host::command::{Command, 
     Call, CallerCommand, LOCK_NEEDS_COMMAND, Mistake, Piece, describe_command, error_reply, list_commands,
     list_in_one_line, not_for_clients, read_command,
 };
@@ -129,7 +128,7 @@ pub(crate) fn help(call: &Call, is_client: bool) -> Option<Result<(), Failure>> 
 pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Result<(), Failure> {
     call.warning.iter().for_each(|warning| log::warning(warning));
     // A node of 0.1.7 would take the lock, and nothing could release it.
-    if let Some(Request::Lock { .. }) = call.request() {
+    if let Some(Command::Lock { .. }) = &call.for_node {
         return Err(reject(LOCK_NEEDS_COMMAND.to_owned().into()));
     }
     if let Some(command) = &call.for_caller {

@@ -13,8 +13,7 @@ use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{Call, CallerCommand, Piece, to_hex};
+use diskeyval_host::command::{Command, Call, CallerCommand, Piece, to_hex};
 use diskeyval_host::options::variables;
 use diskeyval_host::{CONTROL_SOCKET, ControlStream, TRY_AGAIN};
 use diskeyval_mio::{Member, MemberChange};
@@ -48,7 +47,7 @@ pub(crate) fn run(args: &CtlArgs) -> Result<(), Failure> {
         _ => Connection::open(args)?,
     };
     match call {
-        Some(call) if let Some(Request::Watch { .. }) = call.request() => {
+        Some(call) if let Some(Command::Watch { .. }) = &call.for_node => {
             let mut watch = Watch::of(&call);
             loop {
                 commands::print_part(watch.next_lines(&mut node, WATCH_WAIT.as_secs())?.as_bytes())?;
@@ -206,7 +205,7 @@ impl Connection<'_> {
     }
 }
 
-/// Returns the line that tells the node who calls, for its log. Earlier releases refuse it.
+/// Returns the line that tells the node who calls, for its log.
 fn introduction() -> String {
     let user = ["SUDO_USER", "USER", "USERNAME"].into_iter().find_map(|name| env::var(name).ok());
     let user = user.as_deref().unwrap_or("an unknown user").escape_debug();
@@ -217,8 +216,8 @@ const FROZEN: &str = "the node does not answer: its process is stopped or hangs 
 
 impl Target for Connection<'_> {
     fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure> {
-        let change = if let Some(Request::Change(change)) = call.request() { Some(change) } else { None };
-        if let Some(Request::Changes { within, .. }) = call.request() {
+        let change = if let Some(Command::Change(change)) = &call.for_node { Some(change) } else { None };
+        if let Some(Command::Changes { within, .. }) = &call.for_node {
             self.answers.get_mut().expected_silence = WATCH_WAIT.min(*within);
         }
         if call.given.row.form.starts_with("unlock --force") {
@@ -270,7 +269,7 @@ impl Target for Connection<'_> {
     }
 
     fn note_backup(&mut self) {
-        // Earlier releases refuse this line. The backup is saved in any case.
+        // The backup is saved in any case.
         if let Err(error) = self.exchange(b"attached saved") {
             self.lose(&error);
         }

@@ -8,9 +8,8 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use diskeyval_core::Instant;
-use diskeyval_host::Clock;
-use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{COMMAND_GRACE, Call, Held, lock_busy_reply, text};
+use diskeyval_host::{Clock, Lock, wait};
+use diskeyval_host::command::{Command, COMMAND_GRACE, Call, lock_busy_reply, text};
 use diskeyval_mio::{Error, Refusal};
 use signal_hook::consts::SIGINT;
 
@@ -51,14 +50,14 @@ impl Validity {
 }
 
 /// A lock of this process.
-impl Tenure for Box<dyn Held> {
+impl Tenure for Lock {
     fn validity(&mut self) -> Option<Validity> {
-        Validity::of(Clock::new().now(), self.remaining()?)
+        Validity::of(Clock::new().now(), self.lease().remaining())
     }
 
     fn release(self: Box<Self>) -> bool {
         // Without an answer the lock ends with its time to live, and the command had it all the time.
-        Held::unlock(*self) != Err(Error::Refused(Refusal::LeaseEnded))
+        wait(self.unlock()) != Err(Error::Refused(Refusal::LeaseEnded))
     }
 
     fn give_up(self: Box<Self>) {
@@ -91,7 +90,7 @@ impl Job<'_> {
         let seconds = if seconds == "0" { OsString::from("0.01") } else { seconds.clone() };
         let call = Call::of("lock", &[name.as_encoded_bytes(), seconds.as_encoded_bytes()]);
         let call = call.map_err(|mistake| Failure::from(mistake).without_lock())?;
-        let Some(Request::Lock { name, ttl: wait }) = call.request().cloned() else { return Ok(None) };
+        let Some(Command::Lock { name, ttl: wait }) = call.for_node.clone() else { return Ok(None) };
         Ok(Some(Job { name, wait, line: call.line(), program, args }))
     }
 

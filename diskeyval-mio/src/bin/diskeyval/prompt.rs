@@ -5,8 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 use std::thread;
 
-use diskeyval_host::command::Call;
-use diskeyval_host::command::request::Request;
+use diskeyval_host::command::{Call, Command};
 use rustyline::error::ReadlineError;
 use rustyline::{Config, DefaultEditor};
 
@@ -73,11 +72,11 @@ pub(crate) fn serve<T: Target>(
         editor.add_history_entry(&line)?;
         let _busy = session.busy();
         let done = match Call::parse(line.as_bytes()).map_err(commands::reject) {
-            Ok(Some(call)) => match call.request() {
-                Some(Request::Quit) if owner == Owner::Node || call.given.row.name() == "quit" => {
+            Ok(Some(call)) => match &call.for_node {
+                Some(Command::Shutdown) if owner == Owner::Node || call.given.row.name() == "quit" => {
                     return Ok(());
                 }
-                Some(Request::Watch { .. }) => watch(Watch::of(&call), &connect, &mut editor),
+                Some(Command::Watch { .. }) => watch(Watch::of(&call), &connect, &mut editor),
                 _ => commands::help(&call, owner == Owner::Client)
                     .unwrap_or_else(|| run(call, &connect, &mut editor)),
             },

@@ -1,7 +1,7 @@
 //! `lock K SECONDS COMMAND…` ends its command when the lock is lost, or may be.
 
 use std::io::{BufRead, BufReader, Write};
-use std::os::unix::net::{UnixListener, UnixStream};
+use std::os::unix::net::UnixListener;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -25,20 +25,6 @@ fn a_command_is_ended_when_its_lock_is_taken_away() {
     job.error("terminated");
     job.error("error: the lock \"job\" was lost");
     assert_eq!(job.ended().code(), Some(123));
-}
-
-/// Such a `ctl` takes any line that it has not asked for as the loss of its lock.
-#[test]
-fn a_ctl_of_an_earlier_release_gets_a_line_only_when_its_lock_is_lost() {
-    let (_dir, node) = Service::alone();
-    node.does(&["set", "k", "v"], "ok ");
-    let mut ctl = UnixStream::connect(format!("{}/control.sock", node.data)).expect("it listens");
-    let mut lines =
-        BufReader::new(ctl.try_clone().expect("a socket")).lines().map(|line| line.expect("text"));
-    ctl.write_all(b"attached lock job 60\n").expect("it reads");
-    assert!(lines.next().is_some_and(|line| line.starts_with("ok ")));
-    take_the_lock(&node);
-    assert!(lines.next().is_some_and(|line| line.starts_with("refused: the lock \"job\" was lost")));
 }
 
 /// Runs a script with the lock of a mock node. `answer` gets each line, and whether the script has started. Without an answer, the
@@ -96,17 +82,5 @@ fn a_step_that_ignores_sigterm_is_killed_when_the_time_is_over() {
     let step = job.error("step ").replace("step ", "/proc/");
     job.error("error: the lock \"job\" was lost");
     assert!(!std::fs::read_to_string(format!("{step}/stat")).is_ok_and(|stat| stat.contains(") S ")));
-    assert_eq!(job.ended().code(), Some(123));
-}
-
-#[test]
-fn a_command_is_ended_when_a_node_of_an_earlier_release_hangs() {
-    let (_dir, mut job) = with_mock(STEPS, |line, has_started| match line {
-        "attached timed lock job 60" => Some(r#"error: "timed" is no command: try `help`"#),
-        "attached lock job 60" => Some("ok 7"),
-        "leader" if !has_started => Some("{}"),
-        _ => None,
-    });
-    job.error("terminated");
     assert_eq!(job.ended().code(), Some(123));
 }

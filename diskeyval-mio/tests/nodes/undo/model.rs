@@ -4,12 +4,14 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use diskeyval_core::host::command::{Command as Line, Operate};
+use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{
-    BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
-    Op, Outcome, Peer, Position, Read, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
+    Op, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
 };
-use diskeyval_mio::{Bytes, Config, Node, RenewalError};
+use diskeyval_host::Lock;
+use diskeyval_host::command::{Awaited, Call, Operate};
+use diskeyval_mio::{Bytes, Config, Deleted, Node, RenewalError, Swap};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::{Config as Cases, TestRunner};
@@ -136,7 +138,7 @@ impl<'n> Observed<'n> {
     }
 
     fn ask(&self, line: &str) -> String {
-        Line::parse(line.as_bytes()).expect("valid").expect("a command").answer(self)
+        Call::parse(line.as_bytes()).expect("valid").expect("a command").answer(self).to_string()
     }
 
     fn delete_prefix(&self, saves_copy: bool, meanwhile: Vec<Vec<Write>>) -> Option<Deletion> {
@@ -218,7 +220,17 @@ impl Operate for Observed<'_> {
 
     forward! {
         id() -> &NodeId;
-        submit(command: Command) -> Result<Outcome, Error>;
+        is_client() -> bool;
+        set(key: Vec<u8>, value: Vec<u8>) -> Result<u64, Error>;
+        delete(key: Vec<u8>) -> Result<Deleted, Error>;
+        compare_and_set(key: Vec<u8>, expect: Expect, value: Vec<u8>) -> Result<Swap, Error>;
+        hold(name: &[u8], ttl: Duration, timeout: Duration, waits: Awaited<'_>) -> Result<Option<Lock>, Error>;
+        scan(scan: Scan) -> Result<Page, Error>;
+        position(range: &KeyRange) -> Result<Position, Error>;
+        note_backup() -> ();
+        record() -> Option<FlightRecording>;
+        init(timeout: Duration, waits: Awaited<'_>) -> Result<bool, Error>;
+        init_from(backup: Backup, timeout: Duration, waits: Awaited<'_>) -> Result<u64, Error>;
         get_with(key: Bytes, read: Read) -> Result<Option<Versioned>, Error>;
         view_with(read: Read) -> Result<View, Error>;
         watched(range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
@@ -228,9 +240,9 @@ impl Operate for Observed<'_> {
         leader_id() -> Option<NodeId>;
         status() -> Result<Status, Error>;
         metrics() -> Metrics;
-        snapshot() -> Result<u64, Error>;
+        snapshot(waits: Awaited<'_>) -> Result<u64, Error>;
         transfer_leadership(to: Option<&NodeId>, timeout: Duration) -> Result<(), Error>;
-        submit_change(change: MemberChange, timeout: Duration) -> Result<u64, Error>;
+        submit_change(change: MemberChange, timeout: Duration, waits: Awaited<'_>) -> Result<u64, Error>;
         recover_accepting_data_loss(timeout: Duration) -> Result<u64, Error>;
         reload() -> Result<(), RenewalError>;
         ready() -> bool;

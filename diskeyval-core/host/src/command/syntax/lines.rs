@@ -23,16 +23,11 @@ pub(in crate::command) fn read_line(line: &[u8]) -> Result<Option<Reading>, Mist
         return Ok(Some((read_list(&words.iter().map(Vec::as_slice).collect::<Vec<_>>())?, None)));
     }
     let name = take_word(&mut Some(line));
-    let checked = read(line, |_| true).and_then(|given| {
+    let checked = read(line).and_then(|given| {
         let warning = check_options(&given)?.or_else(|| doubt(&given));
         Ok((given, warning.filter(|_| name != b"quoted")))
     });
     or_help(name, line.split(is_blank), checked).map(Some)
-}
-
-/// Works like [`read_line`], but knows only the rows of [`Request`](crate::command::request::Request), and no `--help`.
-pub(in crate::command) fn read_request(line: &[u8]) -> Result<Option<Arguments>, Mistake> {
-    content(line).map(|line| read(line, Row::is_request)).transpose()
 }
 
 fn content(line: &[u8]) -> Option<&[u8]> {
@@ -42,13 +37,13 @@ fn content(line: &[u8]) -> Option<&[u8]> {
     (!matches!(line, [] | [b'#', ..])).then_some(line)
 }
 
-fn read(line: &[u8], is_known: fn(&Row) -> bool) -> Result<Arguments, Mistake> {
+fn read(line: &[u8]) -> Result<Arguments, Mistake> {
     let mut rest = Some(line);
     let first = take_word(&mut rest);
     let is_quoted = first == b"quoted";
     let name = if is_quoted { take_word(&mut rest) } else { first };
     let words = rest.unwrap_or_default().split(is_blank).filter(|word| !word.is_empty());
-    let rows = rows_for(name, words, is_known)
+    let rows = rows_for(name, words)
         .map_err(|why| if is_quoted { QUOTED.to_owned().into() } else { why })?;
     let has_key = |row: &Row| row.parameters().any(|(kind, _)| kind.is_key());
     for row in rows.iter().filter(|row| !is_quoted || has_key(row)) {
@@ -58,7 +53,7 @@ fn read(line: &[u8], is_known: fn(&Row) -> bool) -> Result<Arguments, Mistake> {
             return Arguments::new(row, flags, values);
         }
     }
-    let spaces = if rows[0].is_request() && has_key(rows[0]) {
+    let spaces = if rows[0].has_bare_keys {
         "; in a line, a key with spaces needs `quoted`"
     } else {
         ""
@@ -95,8 +90,7 @@ fn split(row: &Row, mut rest: Rest<'_>, is_quoted: bool) -> Option<Vec<Vec<u8>>>
             Kind::Value => rest.take()?.into(),
             _ if next.is_empty() => break,
             Kind::File | Kind::List => rest.take()?.into(),
-            // For the oldest commands, quotation marks are a part of a key.
-            Kind::Key | Kind::Prefix if is_quoted || !row.is_request() && next.starts_with(b"\"") => {
+            Kind::Key | Kind::Prefix if is_quoted || !row.has_bare_keys && next.starts_with(b"\"") => {
                 take_string(&mut rest)?
             }
             _ => match take_word(&mut rest) {
@@ -131,7 +125,7 @@ fn skip_blanks(line: &[u8]) -> &[u8] {
 
 /// Returns a warning for a line that was written as for a shell.
 fn doubt(given: &Arguments) -> Option<String> {
-    let mut values = given.typed().filter(|_| given.row.is_request());
+    let mut values = given.typed().filter(|_| given.row.has_bare_keys);
     values.find_map(|(kind, value)| match (kind, value) {
         (Kind::Key | Kind::Prefix, [b'"' | b'\'', ..]) => Some(format!(
             "the quotation mark is a part of the key, which ends at the first space: begin the line with `quoted {}` for a key in \"\"",
@@ -151,7 +145,7 @@ pub(in crate::command) fn write_line(given: &Arguments, is_wanted: fn(&[u8]) -> 
             true => text::quoted(value).into_bytes(),
             false => value.into(),
         };
-        let quoted = (quotes_keys && given.row.is_request()).then(|| "quoted".into());
+        let quoted = (quotes_keys && given.row.has_bare_keys).then(|| "quoted".into());
         quoted
             .into_iter()
             .chain(head())

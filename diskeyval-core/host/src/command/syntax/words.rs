@@ -18,7 +18,7 @@ struct Sorted<'w> {
 
 impl<'w> Sorted<'w> {
     fn of(name: &[u8], words: &[&'w [u8]]) -> Result<Sorted<'w>, Mistake> {
-        let rows = rows_for(name, words.iter().copied(), |_| true)?;
+        let rows = rows_for(name, words.iter().copied())?;
         let (mut flags, mut values, mut is_exact) = (Vec::new(), Vec::new(), false);
         for (place, word) in words.iter().enumerate() {
             let after = words.len() - place - 1;

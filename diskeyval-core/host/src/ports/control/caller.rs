@@ -2,12 +2,10 @@
 //!
 //! `diskeyval ctl` sends these commands with the word `attached` before them, which need the connection:
 //!
-//! - `attached lock K SECONDS` answers `ok TOKEN`. The caller holds the lock until it sends `unlock`. If the lock cannot be kept, a line
-//!   says so in time. A [descriptor](JobDescriptor) comes with the answer. If the caller leaves without `unlock`, its command may still
-//!   run: the lock lasts until that descriptor is closed, and then for its time to live.
-//! - `attached timed lock K SECONDS` is the same for a caller that counts the time itself, and so notices a node that hangs. The
-//!   node sends no line unasked. It answers each line `remaining` with `ok MILLISECONDS`, for which the lock is held at least, or
-//!   with `ok` if it only knows that the lock is not ending.
+//! - `attached timed lock K SECONDS` answers `ok TOKEN`, and a [descriptor](JobDescriptor) comes with that. The caller holds the lock
+//!   until it sends `unlock`. It counts the time itself, and so notices a node that hangs: the node answers each line `remaining` with
+//!   `ok MILLISECONDS`, for which the lock is held at least. If the caller leaves without `unlock`, its command may still run: the lock
+//!   lasts until that descriptor is closed, and then for its time to live.
 //! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a chunk, each
 //!   followed by that many bytes, then the answer to `backup`. `attached saved` lets the node count the backup.
 //! - `attached by NAME` names the caller for the log, in its own words.
@@ -26,16 +24,16 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::job_descriptor::JobDescriptor;
 use super::{ControlStream, wait};
+use crate::api::handle::{self, Lock};
 use crate::command::line::Line;
-use crate::command::request::Request;
 use crate::command::{
-    Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Held, Operate, Piece, Stream, answer_init, answer_line,
+    Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Command, Operate, Piece, Stream, answer_init, answer_line,
     error_reply, lock_busy_reply, lock_lost_reply, read_command, text, wait_for_start,
 };
 use crate::net::file_limit::{ConnectionKind, check_file_limit};
 use crate::ports::connections::Connection;
 
-/// The interval at which to check whether a lock is about to be lost.
+/// The interval at which to check whether a lock has ended.
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The other end of a connection.
@@ -116,25 +114,24 @@ impl<'s> Caller<'s> {
             let timeout = words.next().and_then(|millis| millis.parse().ok()).map(Duration::from_millis);
             return self.init(&node, name == "init-from", timeout, is_connected);
         }
-        let timed = command.strip_prefix(b"timed ");
-        if let Ok(Some(request @ Request::Lock { .. })) = Request::parse(timed.unwrap_or(command))
-            && let Request::Lock { name, ttl: wait } = &request
+        if let Some(Ok(Some(call))) = command.strip_prefix(b"timed ").map(Call::parse)
+            && let Some(Command::Lock { name, ttl: wait }) = call.for_node
         {
-            return match wait_for_start(&node, &request, is_connected) {
-                true => self.lock(node, name, *wait, timed.is_some(), is_connected),
+            return match wait_for_start(&node, is_connected) {
+                true => self.lock(node, &name, wait, is_connected),
                 false => Ok(()),
             };
         }
-        // Only the caller knows the file of a recording.
+        // The `ctl` of 0.1.7 names no file for a recording.
         let command = if command.trim_ascii() == b"record" { b"record -" } else { command };
-        let command = match Call::parse(timed.unwrap_or(command)).map(|call| call?.for_caller) {
+        let command = match Call::parse(command).map(|call| call?.for_caller) {
             Ok(Some(command)) => command,
             Ok(None) => return self.send_line(&error_reply("this command cannot be attached")),
             Err(mistake) => return self.send_line(&error_reply(&mistake.why)),
         };
         // The recording shows why a start takes long.
         if !matches!(command, CallerCommand::Record { .. })
-            && !wait_for_start(&node, &Request::State, is_connected)
+            && !wait_for_start(&node, is_connected)
         {
             return Ok(());
         }
@@ -172,14 +169,13 @@ impl<'s> Caller<'s> {
         node: impl Operate,
         name: &[u8],
         wait: Duration,
-        is_timed: bool,
         is_connected: Awaited<'_>,
     ) -> io::Result<()> {
         self.set_waiting();
         match node.hold(name, COMMAND_LOCK_TTL, wait, is_connected) {
             Ok(Some(lock)) => {
                 drop(node);
-                self.hold(name, lock, is_timed)
+                self.hold(name, lock)
             }
             Ok(None) => self.send_line(&lock_busy_reply(name)),
             Err(error) => self.send_line(&text::one_line(&error.to_string())),
@@ -187,15 +183,15 @@ impl<'s> Caller<'s> {
     }
 
     /// Holds a lock until the caller releases it, or has left and the work can be taken for ended.
-    fn hold(&mut self, name: &[u8], lock: Box<dyn Held>, is_timed: bool) -> io::Result<()> {
+    fn hold(&mut self, name: &[u8], lock: Lock) -> io::Result<()> {
         let token = lock.token();
         let descriptor = JobDescriptor::send(self.stream, format!("ok {token}\n").as_bytes())?;
-        let line = if is_timed { self.report_remaining(&*lock) } else { self.report_loss(name, &*lock) };
+        let line = self.report_remaining(&lock);
         if !matches!(line, Ok(Line::Whole(line)) if line == b"unlock") {
-            outlast_job(&*lock, &descriptor);
+            outlast_job(&lock, &descriptor);
             return Err(io::ErrorKind::ConnectionAborted.into());
         }
-        match lock.unlock() {
+        match handle::wait(lock.unlock()) {
             Ok(()) => self.send_line(&format!("ok {token}")),
             Err(Error::Refused(Refusal::LeaseEnded)) => self.send_line(&lock_lost_reply(name)),
             Err(error) => self.send_line(&text::one_line(&format!("{error}"))),
@@ -203,7 +199,7 @@ impl<'s> Caller<'s> {
     }
 
     /// Answers each `remaining`, and returns the first other line.
-    fn report_remaining(&mut self, lock: &dyn Held) -> io::Result<Line> {
+    fn report_remaining(&mut self, lock: &Lock) -> io::Result<Line> {
         loop {
             // While it reads, a connection counts as idle, and may be closed for another one.
             if self.input.buffer().is_empty() {
@@ -212,26 +208,11 @@ impl<'s> Caller<'s> {
             match self.read_line()? {
                 Line::Whole(line) if line == b"remaining" => {
                     // The caller may have sent `unlock`, and left without this answer.
-                    let _ = match lock.remaining() {
-                        Some(remaining) => self.send_line(&format!("ok {}", remaining.as_millis())),
-                        None => self.send_line(if lock.is_ending() { "ok 0" } else { "ok" }),
-                    };
+                    let _ = self.send_line(&format!("ok {}", lock.lease().remaining().as_millis()));
                 }
                 line => return Ok(line),
             }
         }
-    }
-
-    /// Returns the next line. Until it arrives, reports if the lock is about to be lost.
-    fn report_loss(&mut self, name: &[u8], lock: &dyn Held) -> io::Result<Line> {
-        let mut is_reported = false;
-        while self.input.buffer().is_empty() && wait(&[self.stream], Some(LOCK_POLL_INTERVAL)).is_none() {
-            if !is_reported && lock.is_ending() {
-                is_reported = true;
-                self.send_line(&lock_lost_reply(name))?;
-            }
-        }
-        self.read_line()
     }
 
     fn send_chunk(&mut self, bytes: &[u8]) -> io::Result<()> {
@@ -271,10 +252,10 @@ impl<R: BufRead> Read for Chunks<'_, R> {
 }
 
 /// Waits while processes of a command have its descriptor, and then for the time to live, since others may have closed it and work on.
-fn outlast_job(lock: &dyn Held, descriptor: &JobDescriptor) {
-    while !lock.is_void() && !descriptor.wait_closed(LOCK_POLL_INTERVAL) {}
+fn outlast_job(lock: &Lock, descriptor: &JobDescriptor) {
+    while !lock.lease().is_void() && !descriptor.wait_closed(LOCK_POLL_INTERVAL) {}
     let closed_at = Instant::now();
-    while !lock.is_void() && closed_at.elapsed() < COMMAND_LOCK_TTL {
+    while !lock.lease().is_void() && closed_at.elapsed() < COMMAND_LOCK_TTL {
         thread::sleep(LOCK_POLL_INTERVAL);
     }
 }
@@ -285,7 +266,7 @@ fn is_watch(line: &Line) -> bool {
     // Other lines can be long, and are parsed only once.
     let has_name = line.windows(7).take(32).any(|word| word == b"changes");
     let waits =
-        |call: Call| matches!(call.request(), Some(Request::Changes { within, .. }) if !within.is_zero());
+        |call: Call| matches!(call.for_node, Some(Command::Changes { within, .. }) if !within.is_zero());
     has_name && Call::parse(line).ok().flatten().is_some_and(waits)
 }
 

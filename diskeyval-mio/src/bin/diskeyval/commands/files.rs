@@ -183,7 +183,7 @@ fn save(
     // A reader of text may show it at this terminal.
     let progress = (is_file || !is_text).then(|| Progress::of_bytes("received", &chunks.received, None));
     let written = match destination {
-        // Nothing has come, or a node of 0.1.1 has written the file itself.
+        // Nothing has come. Only a list of keys can be empty.
         _ if matches!(&chunks.next, Some(Ok(Piece::Answer(line))) if !is_text || !line.starts_with("ok ")) => {
             Ok(())
         }

@@ -2,8 +2,7 @@
 
 use std::io::Read;
 
-use diskeyval_host::command::request::Request;
-use diskeyval_host::command::{
+use diskeyval_host::command::{Command, 
     Call, CallerCommand, Operate, Piece, Stream, answer_init, locate_copy, not_for_clients,
 };
 
@@ -25,9 +24,9 @@ impl<'n> InProcess<'n> {
 
 impl Target for InProcess<'_> {
     fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure> {
-        match call.request() {
+        match &call.for_node {
             // The owner of the node or client ends it.
-            Some(Request::Quit) => Ok(()),
+            Some(Command::Shutdown) => Ok(()),
             _ => call.answer(self.node).write_to(answer).map_err(Failure::failed),
         }
     }

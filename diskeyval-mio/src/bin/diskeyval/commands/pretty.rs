@@ -1,4 +1,4 @@
-//! Answers for people. They are made of the JSON that a pipe gets, so those of older nodes lack only some columns.
+//! Answers for people. They are made of the JSON that a pipe gets.
 
 use std::cmp::Reverse;
 
@@ -144,7 +144,7 @@ fn undo(undone: &Value) -> String {
 }
 
 fn status(status: &Value) -> String {
-    let verdict = status.get("health").unwrap_or(&status["explanation"]);
+    let verdict = &status["health"];
     let quotas = items(&status["members"]).iter().filter_map(|member| member["quotaBytes"].as_u64());
     let used = match (status["stateBytes"].as_u64(), quotas.min()) {
         (Some(used), Some(quota)) => format!(" in {} of {}", size(used), size(quota)),
@@ -159,13 +159,8 @@ fn status(status: &Value) -> String {
         status["lastApplied"],
         memory(status).unwrap_or_default()
     );
-    // The verdict of an older node lacks the obstacles.
-    let obstacles =
-        items(&status["discovery"]["obstacles"]).iter().filter(|_| status.get("problems").is_none());
-    let obstacles = obstacles.map(|why| format!("Discovery: {}", cell(why)));
     let notes: String = std::iter::once(facts)
         .chain(secrets(status))
-        .chain(obstacles)
         .map(|line| text::one_line(&line) + "\n")
         .collect();
     format!("{}\n\n{}\n{notes}", text::one_line(&cell(verdict)), members(&status["members"], status))
@@ -272,7 +267,7 @@ fn locks(locks: &Value) -> String {
     let rows = items(locks).iter().flat_map(|lock| {
         let waiters = items(&lock["waiters"]).iter().map(|waiter| ("waits", waiter));
         std::iter::once(("holds", &lock["holder"])).chain(waiters).map(|(state, process)| {
-            // An older node does not tell the time held from the wait before.
+            // Only a holder has the time since its turn came.
             let [seconds, is_more] = if process["heldSeconds"].is_null() {
                 ["ageSeconds", "isOlder"]
             } else {
@@ -329,8 +324,8 @@ mod tests {
     }
 
     #[test]
-    fn the_status_of_an_older_node_is_a_table_too() {
-        let answer = br#"{"nodeId":"n1","leader":"n1","commitIndex":9,"lastApplied":9,"keys":1,"explanation":"a leader","members":[
+    fn a_status_is_a_table_and_a_refusal_stays_as_it_is() {
+        let answer = br#"{"nodeId":"n1","leader":"n1","commitIndex":9,"lastApplied":9,"keys":1,"health":"a leader","members":[
             {"nodeId":"n1","part":"voter","address":"a:1","linked":true,"trouble":null,"matched":9},
             {"nodeId":"n2","part":"learner","address":"b:1","linked":false,"trouble":"no answer","matched":4}]}"#;
         let expected = "a leader\n\n\

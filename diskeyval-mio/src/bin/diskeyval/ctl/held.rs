@@ -5,24 +5,17 @@
 use std::io::{BufRead, Write};
 use std::mem;
 use std::os::fd::OwnedFd;
-use std::path::PathBuf;
-use std::sync::mpsc::{self, Receiver};
-use std::thread;
 use std::time::Duration;
 
 use diskeyval_core::Instant;
 use diskeyval_host::Clock;
-use diskeyval_host::command::{COMMAND_GRACE, lock_lost_reply};
+use diskeyval_host::command::lock_lost_reply;
 use rustix::io::{FdFlags, fcntl_dupfd_cloexec, fcntl_setfd};
 
 use super::Connection;
-use super::attached::IS_OLDER;
-use super::liveness::{ask_once, is_timeout};
+use super::liveness::is_timeout;
 use crate::exit::Failure;
 use crate::locked::{Job, Tenure, Validity};
-
-/// What a node answers that holds locks for commands, but does not say for how long.
-const IS_UNTIMED: &[u8] = br#"error: "timed" is no command"#;
 
 /// How long a node that runs takes to answer, at most.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
@@ -30,32 +23,19 @@ const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
 /// How long to wait for the first answer about the lock, and for its release.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The time that a command has to end if a node is silent that does not say for how long it holds the lock.
-const SHORT_GRACE: Duration = Duration::from_secs(2);
-
-/// How often such a node has to show that it runs.
-const PROBE_EVERY: Duration = Duration::from_millis(250);
-
 /// POSIX lets scripts name the descriptors up to 9.
 const FIRST_UNNAMED_DESCRIPTOR: i32 = 10;
 
 impl Connection<'_> {
     /// Runs a command while the node holds a lock for it.
     pub(super) fn with_lock(mut self, job: &Job<'_>) -> Result<(), Failure> {
-        let mut ask = |how: &[u8]| {
-            self.exchange(&[how, &job.line].concat())
-                .map_err(|error| Failure::failed(self.lose(&error)).without_lock())
-        };
-        let mut answer = ask(b"attached timed ")?;
-        let is_untimed = answer.starts_with(IS_UNTIMED);
-        if is_untimed {
-            answer = ask(b"attached ")?;
-        }
+        let answer = self
+            .exchange(&[b"attached timed ", &job.line[..]].concat())
+            .map_err(|error| Failure::failed(self.lose(&error)).without_lock())?;
         let text = String::from_utf8_lossy(&answer);
         let text = text.trim_end();
         match text.strip_prefix("ok ").map(str::parse) {
             Some(Ok(token)) => {
-                let signs_of_life = is_untimed.then(|| probe(self.socket.clone())).transpose()?;
                 self.answers.get_mut().leave_timeouts_to_caller();
                 // This process keeps a copy until the command has ended. A node of 0.1.7 sends none.
                 let _inherited = self.answers.get_mut().descriptor.take().map(out_of_the_way);
@@ -66,14 +46,8 @@ impl Connection<'_> {
                     validity: None,
                     asked: None,
                     line: Vec::new(),
-                    signs_of_life,
                 };
                 job.run(token, Box::new(lock))
-            }
-            _ if answer.starts_with(IS_OLDER) => {
-                let why =
-                    "the node is of an older version, which cannot hold a lock for a command: update it";
-                Err(Failure::failed(why).without_lock())
             }
             _ if text == job.not_free() => Err(Failure::not_free(text)),
             _ => Err(Failure::failed(text).without_lock()),
@@ -92,8 +66,6 @@ struct OfNode<'a> {
     asked: Option<Instant>,
     /// The beginning of the next line.
     line: Vec<u8>,
-    /// Of a node that does not say for how long it holds the lock: the times after which it still ran.
-    signs_of_life: Option<Receiver<Instant>>,
 }
 
 /// What the node has sent.
@@ -145,29 +117,16 @@ impl OfNode<'_> {
             Received::End => return None,
         };
         self.asked = None;
-        self.validity = Some(match line.strip_prefix("ok")?.trim_start() {
-            "" => not_ending(asked),
-            millis => Validity::of(asked, Duration::from_millis(millis.parse().ok()?))?,
-        });
+        let remaining = Duration::from_millis(line.strip_prefix("ok ")?.parse().ok()?);
+        self.validity = Some(Validity::of(asked, remaining)?);
         // The answer to an earlier question may be old.
         if is_open { self.ask() } else { self.validity }
-    }
-
-    /// Takes the silence of a node that runs as a promise. Such a node says in time that the lock is ending, and nothing else.
-    fn listen(&mut self) -> Option<Validity> {
-        let begun = self.clock.now();
-        while let Ok(asked) =
-            self.signs_of_life.as_ref()?.recv_timeout(self.clock.until(self.patience(begun)))
-        {
-            self.validity = Some(not_ending(asked));
-        }
-        matches!(self.receive(Instant::ZERO), Received::Nothing).then_some(self.validity)?
     }
 }
 
 impl Tenure for OfNode<'_> {
     fn validity(&mut self) -> Option<Validity> {
-        if self.signs_of_life.is_some() { self.listen() } else { self.ask() }
+        self.ask()
     }
 
     fn release(mut self: Box<Self>) -> bool {
@@ -193,28 +152,4 @@ fn out_of_the_way(descriptor: OwnedFd) -> OwnedFd {
     let moved = fcntl_dupfd_cloexec(&descriptor, FIRST_UNNAMED_DESCRIPTOR).ok();
     // The descriptor as it was received is inherited, too.
     moved.filter(|moved| fcntl_setfd(moved, FdFlags::empty()).is_ok()).unwrap_or(descriptor)
-}
-
-/// Returns the validity of a lock that was not ending at this time.
-fn not_ending(at: Instant) -> Validity {
-    Validity { terminate_at: at + (COMMAND_GRACE - SHORT_GRACE), kill_at: at + COMMAND_GRACE }
-}
-
-/// Sends commands to a node, and returns when those were sent that it answers. Connecting can block, so a thread does that.
-fn probe(socket: PathBuf) -> Result<Receiver<Instant>, Failure> {
-    let (sender, receiver) = mpsc::channel();
-    let clock = Clock::new();
-    let probe = move || {
-        loop {
-            let asked = clock.now();
-            if ask_once(&socket, "leader").is_ok_and(|answer| !answer.is_empty())
-                && sender.send(asked).is_err()
-            {
-                return;
-            }
-            thread::sleep(PROBE_EVERY);
-        }
-    };
-    let started = thread::Builder::new().name("probe".to_owned()).spawn(probe);
-    started.map(|_| receiver).map_err(|error| Failure::failed(error).without_lock())
 }

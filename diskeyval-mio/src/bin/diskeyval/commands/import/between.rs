@@ -1,6 +1,6 @@
 //! `import --between`: sets only the keys whose last write lies in a range of revisions, such as that of a bad deploy.
 //!
-//! It needs no history, since each key has the revision of its last write. It uses only commands that older nodes know.
+//! It needs no history, since each key has the revision of its last write.
 
 use std::collections::BTreeMap;
 

@@ -20,7 +20,7 @@ use crate::table::count;
 const BATCH_KEYS: usize = 1000;
 const BATCH_BYTES: usize = 256 << 10;
 
-/// The longest TTL that `batch` takes as `seconds`, which older nodes know.
+/// The longest TTL that `batch` takes as `seconds`.
 const TEN_YEARS: f64 = 315_360_000.0;
 
 const TOO_LARGE: &str =
