@@ -4,8 +4,8 @@ use std::io::BufReader;
 
 use diskeyval_host::command::Command;
 use diskeyval_host::command::line::{Line, read_line};
-use diskeyval_host::options::values::peer;
 use diskeyval_host::command::text;
+use diskeyval_host::options::values::peer;
 
 /// The largest line length in this target.
 const LONGEST: usize = 200;

@@ -48,7 +48,7 @@ fn a_node_whose_stdin_cannot_be_read_goes_on() {
         node.error_with(if stdin == "</" { "no more commands are taken" } else { "ready 127.0.0.1:" });
         let ctl = |command: &[&str]| text(&run(["ctl", "--data", data].iter().chain(command)).stdout);
         until("a write is committed", || ctl(&["set", "k", "v"]).starts_with("ok "));
-        assert_eq!(ctl(&["quit"]), "bye\n");
+        assert_eq!(ctl(&["shutdown"]), "bye\n");
         assert_eq!(node.ended().code(), Some(0), "{stdin}");
     }
 }

@@ -372,7 +372,7 @@ fn who_has_joined_comes_back_as_what_it_was() {
     until("it says what is to be done", || {
         n2.errors_so_far().iter().any(|line| line.contains("type `add n2"))
     });
-    assert!(n1.ask("add n2").starts_with("ok "));
+    assert!(n1.ask("add --no-address n2").starts_with("ok "));
     until("it is a learner", || n2.json("status")["standing"]["is"] == "learner");
     assert_eq!(n2.ends_on(Signal::TERM), Some(0));
 }

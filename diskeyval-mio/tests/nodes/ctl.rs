@@ -104,7 +104,7 @@ impl Service {
     }
 
     fn quits(&mut self) {
-        assert_eq!(text(&self.ctl(&["quit"]).stdout), "bye\n");
+        assert_eq!(text(&self.ctl(&["shutdown"]).stdout), "bye\n");
         assert_eq!(self.child.wait().expect("a child").code(), Some(0));
     }
 }
@@ -186,7 +186,7 @@ fn a_node_without_a_quorum_can_be_asked_while_a_command_waits() {
     let waiting = waiting.args(["ctl", "--data", &node.data, "set", "k", "v"]).stdout(Stdio::piped());
     let waiting = waiting.spawn().expect("it runs");
     until("the write waits", || node.json("metrics")["proposalsReceived"] == 1);
-    assert_eq!(text(&node.ctl(&["quit"]).stdout), "bye\n");
+    assert_eq!(text(&node.ctl(&["shutdown"]).stdout), "bye\n");
     let said = waiting.wait_with_output().expect("it ends");
     assert!(text(&said.stdout).starts_with("refused: "), "{}", text(&said.stdout));
 }
@@ -226,7 +226,7 @@ fn a_node_without_a_directory_has_its_control_socket_elsewhere() {
     let mut node = diskeyval();
     let mut node = node.args(args).stdin(Stdio::null()).stdout(Stdio::null()).spawn().expect("it runs");
     let commands = format!("{}/commands", dir.path());
-    fs::write(&commands, "\u{feff}set k v\r\n\r\nget k\nget nothing\nquit\n").expect("a file");
+    fs::write(&commands, "\u{feff}set k v\r\n\r\nget k\nget nothing\nshutdown\n").expect("a file");
     until("it listens", || run(&["ctl", "--control", &at, "status"]).status.success());
     let file = File::open(&commands).expect("a file");
     let said = diskeyval().args(["ctl", "--control", &at]).stdin(file).output().expect("it runs");

@@ -1,5 +1,7 @@
 //! Every key that a port can make survives `export` and `import`, and released exports keep their meaning.
 
+mod sources;
+
 use std::collections::BTreeMap;
 use std::fs;
 
@@ -34,6 +36,13 @@ impl Store {
         let done = run(["ctl", "--control", &self.dir.file("control")].iter().chain(args));
         assert!(done.status.success(), "{args:?}: {}{}", text(&done.stdout), text(&done.stderr));
         [text(&done.stdout), text(&done.stderr)]
+    }
+
+    /// Runs a command that must fail, and leave the store empty. Returns stderr.
+    fn fails(&self, args: &[&str], code: i32) -> String {
+        let done = run(["ctl", "--control", &self.dir.file("control")].iter().chain(args));
+        assert!(done.status.code() == Some(code) && self.content().is_empty(), "{args:?}: {done:?}");
+        text(&done.stderr)
     }
 
     /// Returns each value, and its TTL in whole days.
@@ -96,9 +105,12 @@ fn both_formats_of_exports_give_the_same_keys() {
     let golden =
         |version: u8| format!("{}/tests/fixtures/export-{version}.jsonl", env!("CARGO_MANIFEST_DIR"));
     let get = |key: &'static [u8]| store.node.get(key).expect("a read").expect("a value");
-    for version in [1, 2] {
-        let [_, warnings] = store.ctl(&["import", &golden(version)]);
-        assert_eq!(warnings.contains("--literal"), version == 1, "{warnings}");
+    let said = store.fails(&["import", &golden(1)], 2);
+    assert!(said.contains("--literal") && said.contains("--escaped"), "{said}");
+    store.fails(&["import", &golden(1), "--literal", "--escaped"], 2);
+    for (version, flags) in [(1, &["--escaped"][..]), (2, &[]), (2, &["--escaped"]), (2, &["--literal"])] {
+        let [_, warnings] = store.ctl(&[&["import", &golden(version)][..], flags].concat());
+        assert_eq!(warnings, "");
         assert_eq!([get(b"shell"), get(b"\xff")], [&br"printf \x1b"[..], b"\x00\xfe"]);
         assert_eq!(store.ctl(&["export", ""])[0], fs::read_to_string(golden(2)).expect("a golden file"));
         store.clear();

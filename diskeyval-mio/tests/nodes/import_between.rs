@@ -13,7 +13,12 @@ fn only_existing_keys_that_were_last_written_in_the_range_are_set() {
         Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", dir.path()]));
     node.set("serves", "yes");
     let mut set = |value: &str, keys: &mut dyn Iterator<Item = String>| {
-        let ops: Value = keys.map(|key| json!({"set": key, "value": value})).collect();
+        let ops: Value = keys
+            .map(|key| match key.contains(r"\x") {
+                true => json!({"setHex": key.replace(r"\x", ""), "value": value}),
+                false => json!({"set": key, "value": value}),
+            })
+            .collect();
         node.json(&format!("batch {ops}"))["revision"].to_string()
     };
     let numbered = |numbers: std::ops::Range<u32>| numbers.map(|number| format!("k {number:04}"));
@@ -75,7 +80,7 @@ fn only_existing_keys_that_were_last_written_in_the_range_are_set() {
         .chain([String::new(), r"\xff".into()])
         .for_each(|key| expected[key] = json!("good"));
     assert_eq!(node.json("state"), expected);
-    assert_ne!(node.ask(r#"["ttl","\\xff"]"#), "ttl none");
+    assert_ne!(node.ask(r#"quoted ttl "\\xff""#), "ttl none");
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Mistakes at the command line that must not succeed, and the help that prevents them.
 
+mod guesses;
+
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
@@ -142,7 +144,7 @@ fn the_prompt_of_ctl_asks_before_a_deletion_and_leaves_the_node_running() {
 }
 
 #[test]
-fn a_batch_fails_where_an_addition_would() {
+fn a_batch_succeeds_only_if_it_is_applied() {
     use crate::common::{Node, Scratch, diskeyval, run};
 
     let dir = Scratch::new();
@@ -153,7 +155,8 @@ fn a_batch_fails_where_an_addition_would() {
     for (batch, code) in [
         (r#"[{"set":"a","value":"1"},{"add":"text","by":1}]"#, 1),
         (r#"[{"add":"largest","by":1}]"#, 1),
-        (r#"[{"check":"text","absent":true},{"add":"n","by":1}]"#, 0),
+        (r#"[{"check":"text","absent":true},{"add":"n","by":1}]"#, 5),
+        (r#"[{"check":"text","value":"x"},{"add":"n","by":1}]"#, 0),
         (r#"[{"set":"a","value":"not a number"},{"add":"n","by":1}]"#, 0),
     ] {
         let done = run(&["ctl", "--data", dir.path(), "batch", batch]);

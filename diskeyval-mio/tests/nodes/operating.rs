@@ -80,7 +80,7 @@ fn prefixes_of_many_pages_are_listed_exported_imported_and_deleted() {
             text(&with_input(&dev, caller, &["import", "-"], lines.as_bytes()).stdout).ends_with(" 5000\n")
         );
         assert!(dev.ask(caller, &["keys", "p/"]).lines().eq((0..5000).map(key)), "{caller}");
-        assert!(dev.ask(caller, &["export", "p/"]) == lines, "{caller}");
+        assert!(dev.ask("ctl", &["export", "p/"]) == lines, "{caller}");
         assert!(dev.ask(caller, &["delete", "--prefix", "p/"]).ends_with(" 5000\n"), "{caller}");
         assert_eq!(dev.ask(caller, &["keys", ""]), "q\n");
     }
@@ -91,11 +91,15 @@ fn an_export_keeps_ttls_and_leaves_out_locks() {
     let dev = Dev::start(&[]);
     dev.ask("ctl", &["setex", "600", "session", "ada"]);
     let _job = Job::of(&mut dev.command("ctl", &[]), "jobs").running();
-    assert_eq!(dev.ask("ctl", &["export", "", "all.jsonl"]), "ok 1\n");
+    let done = dev.ctl(&["export", "", "all.jsonl"]);
+    assert_eq!(
+        [text(&done.stdout), text(&done.stderr)],
+        ["ok 1\n", "1 key is left out: held by a lease or lock\n"]
+    );
+    assert_eq!(text(&dev.ctl(&["export", "session"]).stderr), "");
     dev.fails("ctl", &["export", "", "all.jsonl"], 1, "exists already");
-    let of_client = dev.command("client", &["export", ""]).output().expect("it runs");
-    assert_eq!(text(&of_client.stdout), "{\"key\":\"session\",\"value\":\"ada\"}\n");
-    assert!(text(&of_client.stderr).contains("cannot read TTLs"));
+    dev.fails("client", &["export", "", "of-client.jsonl"], 1, "cannot read TTLs");
+    assert!(!Path::new(&dev.scratch.file("of-client.jsonl")).exists());
 
     dev.ask("ctl", &["delete", "session"]);
     let exported = fs::read_to_string(dev.scratch.file("all.jsonl")).expect("the export");
@@ -166,9 +170,9 @@ fn health_and_status_follow_the_members() {
         }
     };
     is(0, "healthy: ");
-    at("n3", "quit");
+    at("n3", "shutdown");
     is(8, "degraded: ");
-    at("n2", "quit");
+    at("n2", "shutdown");
     is(1, "unhealthy: ");
 }
 
@@ -177,7 +181,9 @@ fn typing_mistakes_change_nothing() {
     let dev = Dev::start(&[]);
     dev.ask("ctl", &["set", "visits", "1"]);
     for (args, code, said) in [
-        (&["add", "visits"][..], 1, "visits is a key"),
+        (&["add", "visits"][..], 2, "`add visits 1` counts"),
+        (&["add", "new"], 2, "`add --no-address new`"),
+        (&["add", "--no-address", "visits"], 1, "visits is a key"),
         (&["add", "other", ""], 2, "an argument is empty"),
         (&["remove", "n33"], 1, "n33 is no member"),
         (&["promote", "n33"], 1, "n33 is no member"),
@@ -197,8 +203,7 @@ fn typing_mistakes_change_nothing() {
     assert_eq!(dev.ask("ctl", &["export", ""]), "{\"key\":\"visits\",\"value\":\"1\"}\n");
     assert_eq!(json(&dev, "ctl", "members").as_array().map(Vec::len), Some(3));
 
-    let added = dev.ctl(&["add", "n4"]);
-    assert!(added.status.success() && text(&added.stderr).starts_with("warning: n4 is a member now"));
+    dev.ask("ctl", &["add", "--no-address", "n4"]);
     let done = with_input(&dev, "client", &[], b"# first\nget visits\n\nget\nget nothing\n");
     assert_eq!((done.status.code(), text(&done.stdout).lines().count()), (Some(2), 3));
     assert!(text(&done.stderr).starts_with("error: line 4: ") && text(&done.stderr).lines().count() == 1);

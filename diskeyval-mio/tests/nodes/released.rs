@@ -310,7 +310,9 @@ fn the_export_of_each_release_imports_whole() {
         let options = ["node", "--alone", "--data", &data, "--redis", &release.redis_address()];
         let mut node = Node::of(diskeyval().args(options));
         assert!(pairs(&mut node).is_empty());
-        succeeds(&["ctl", "--data", &data, "import", &release.file("export.jsonl")]);
+        let export = release.file("export.jsonl");
+        let format = (release.version == "0.1.3").then_some("--escaped");
+        succeeds(&Vec::from_iter(["ctl", "--data", &data, "import", &export].into_iter().chain(format)));
         assert_eq!(without_revisions(pairs(&mut node)), without_revisions(release.pairs("member")));
         assert_keys_expire(&mut node);
         release.goes_on(&mut node, &data);
@@ -335,6 +337,8 @@ fn the_safety_copy_of_each_release_undoes_its_deletion() {
             "gone/",
             &revision.to_string(),
             &(revision + 1).to_string(),
+            // The snapshot may not say what was deleted later.
+            "--force",
         ]);
         assert_eq!([node.ask("get gone/a"), node.ask("get gone/b")], ["value 1", "value 2"]);
     }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::common::job::Job;
 use crate::common::redis::{ask, connect};
-use crate::common::{Node, Scratch, diskeyval, ports, run, text, until};
+use crate::common::{Mounted, Node, Scratch, diskeyval, ports, run, text, until};
 
 fn alone() -> Node {
     let mut node = Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s"]));
@@ -64,17 +64,20 @@ fn small_edits_of_a_large_value_leave_the_history_of_other_keys() {
 fn later_writes_stay_unless_they_are_to_be_overwritten() {
     let mut node = alone();
     let before = write(&mut node, &["set p/a 1", "set p/b 2"]);
-    write(&mut node, &["delete --prefix p/", "set p/b new", "set p/c new"]);
+    let until = write(&mut node, &["delete --prefix p/"]);
+    write(&mut node, &["set p/b new", "set p/c new"]);
 
     let planned = json!({"restored": ["p/a"], "writtenSince": ["p/b", "p/c"]});
     assert_eq!(undo(&mut node, &format!("p/ {before} --dry-run")), planned);
     assert_eq!(node.ask("get p/a"), "absent");
-    assert_eq!(undo(&mut node, &format!("p/ {before}")), planned);
+    assert_eq!(undo(&mut node, &format!("p/ {before} {until}")), planned);
     assert_eq!(node.json("state"), json!({"other": "stays", "p/a": "1", "p/b": "new", "p/c": "new"}));
     // A repetition does no harm.
     assert_eq!(undo(&mut node, &format!("p/ {before}")), json!({"writtenSince": ["p/b", "p/c"]}));
 
-    undo(&mut node, &format!("p/ {before} --overwrite"));
+    node.refuses(&format!("undo p/ {before} --overwrite"), "give UNTIL");
+    let now = write(&mut node, &["set other stays"]);
+    undo(&mut node, &format!("p/ {before} {now} --overwrite"));
     assert_eq!(node.json("state"), json!({"other": "stays", "p/a": "1", "p/b": "2"}));
     let history = node.json("history p/b");
     let values: Value =
@@ -96,6 +99,75 @@ fn a_deletion_after_the_mistake_stays() {
 }
 
 #[test]
+fn without_until_no_later_deletion_is_undone() {
+    let mut node = alone();
+    let before = write(&mut node, &["set p/a 1", "set p/b 2"]);
+    let mistake = write(&mut node, &["delete p/a"]);
+    write(&mut node, &["set other 2", "delete p/b"]);
+    node.refuses(
+        &format!("undo p/ {before}"),
+        &format!(r#"`undo "p/" {before} {mistake}` for keys such as "p/a""#),
+    );
+    // The revision of the mistake is easily taken for the one before it.
+    node.refuses(&format!("undo p/ {mistake}"), "give UNTIL");
+    assert_eq!(node.ask("count p/"), "count 0");
+
+    // A safety copy shows where its deletion has ended.
+    let dir = Scratch::new();
+    let mut node = durable(&dir, &[]);
+    let before = write(&mut node, &["set p/a 1", "set p/b 2"]);
+    write(&mut node, &["delete --prefix p/", "set p/b 3", "delete p/b"]);
+    assert_eq!(
+        undo(&mut node, &format!("p/ {before}")),
+        json!({"restored": ["p/a"], "writtenSince": ["p/b"]})
+    );
+}
+
+#[test]
+fn a_key_that_was_revoked_later_stays_absent_after_a_snapshot_and_a_restart() {
+    let dir = Scratch::new();
+    let mut node = durable(&dir, &[]);
+    let before = write(&mut node, &["set p/ada 1", "set p/eve 1"]);
+    let until = write(&mut node, &["delete --prefix p/"]);
+    write(&mut node, &["set p/eve 2", "delete p/eve", "snapshot"]);
+    node.quits();
+    let undone = undo(&mut durable(&dir, &[]), &format!("p/ {before} {until}"));
+    assert_eq!(undone, json!({"restored": ["p/ada"], "writtenSince": ["p/eve"]}));
+}
+
+/// A node remembers 65,536 deletions.
+#[test]
+fn only_later_deletions_that_are_forgotten_need_force() {
+    let dir = Scratch::new();
+    let mut node = durable(&dir, &["--history-bytes", "1Ki"]);
+    let start = write(&mut node, &["set q/ada 1", "set q/eve 1"]);
+    let end = write(&mut node, &["delete --prefix q/"]);
+    write(&mut node, &["set q/eve 2", "delete q/eve"]);
+    let before = fill(&mut node, 66);
+    let until = write(&mut node, &["delete --prefix p/"]);
+    assert_eq!(count(&node.json(&format!("undo p/ {before} {until}")), "restored"), 66_000);
+
+    let refusal = node.ask(format!("undo q/ {start} {end}"));
+    assert!(refusal.starts_with("refused: ") && refusal.contains(".jsonl, or add --force"), "{refusal}");
+    assert_eq!(node.ask("count q/"), "count 0");
+    assert_eq!(
+        undo(&mut node, &format!("q/ {start} {end} --force")),
+        json!({"restored": ["q/ada", "q/eve"]})
+    );
+}
+
+#[test]
+fn a_deletion_without_room_for_its_copy_is_refused() {
+    let dir = Scratch::new();
+    let Some(_small) = Mounted::new(dir.path().into(), "24m") else { return };
+    let mut node = durable(&dir, &[]);
+    node.refuses("delete --prefix other", "--no-copy");
+    assert_eq!(node.ask("get other"), "value stays");
+    write(&mut node, &["delete --prefix other --no-copy"]);
+    assert_eq!(node.ask("get other"), "absent");
+}
+
+#[test]
 fn a_deleted_key_is_listed_however_its_later_values_have_ended() {
     let (mut node, job) = with_jobs();
     let before = write(&mut node, &["set other 2"]);
@@ -106,7 +178,6 @@ fn a_deleted_key_is_listed_however_its_later_values_have_ended() {
 
     // Nobody misses a key that has only expired, or a lock that has come and gone.
     assert_eq!(undo(&mut node, &format!("\"\" {before} {mistake}")), json!({"writtenSince": ["p/a"]}));
-    assert_eq!(undo(&mut node, &format!("\"\" {before}")), json!({"createdSince": ["p/a"]}));
 }
 
 #[test]
@@ -118,7 +189,8 @@ fn no_key_outlives_its_ttl_and_no_lock_returns() {
     assert_eq!(holder.finish(), Some(0));
     until("the key expires", || node.ask("get short") == "absent");
 
-    let undone = undo(&mut node, &format!("\"\" {before} --overwrite"));
+    let now = write(&mut node, &["delete none"]);
+    let undone = undo(&mut node, &format!("\"\" {before} {now} --overwrite"));
     assert_eq!((&undone["restoredWithTtl"], &undone["expired"]), (&json!(["long"]), &json!(["short"])));
     assert!(undone["leased"][0].as_str().is_some_and(|key| key.contains("job")), "{undone}");
     assert_eq!((node.json("state"), node.json("locks")), (json!({"long": "1", "other": "stays"}), json!([])));
@@ -131,9 +203,10 @@ fn a_history_that_is_too_short_changes_nothing() {
     let mut node = alone();
     let before = write(&mut node, &["set p/a 1", "set p/b 2"]);
     write(&mut node, &["delete p/a"]);
-    write(&mut node, &[&format!("set large {}", "x".repeat(1 << 20))[..]; 20]);
-    write(&mut node, &["delete p/b"]);
+    (0..20).for_each(|key| drop(write(&mut node, &[&format!("set large{key} {}", "x".repeat(1 << 20))])));
+    let until = write(&mut node, &["delete p/b"]);
     node.refuses(&format!("undo p/ {before}"), "so nothing was changed");
+    node.refuses(&format!("undo p/ {before} {until}"), "so nothing was changed");
     assert_eq!(node.ask("count p/"), "count 0");
 }
 
@@ -188,12 +261,13 @@ fn a_safety_copy_outlasts_the_history_and_a_restart_unless_it_is_declined() {
     let mut node = durable(&dir, &short);
     write(&mut node, &["setex 600 p/ttl 1"]);
     let before = fill(&mut node, 3);
-    write(&mut node, &["delete --prefix p/", "set p/2000 new"]);
+    let until = write(&mut node, &["delete --prefix p/"]);
+    write(&mut node, &["set p/2000 new"]);
     node.quits();
     let mut node = durable(&dir, &short);
 
-    node.refuses(&format!("undo \"\" {before}"), "try `undo \"p/\" ");
-    let part = node.json(&format!("undo p/ {} --dry-run", before + 2));
+    node.refuses(&format!("undo \"\" {before} {until}"), "try `undo \"p/\" ");
+    let part = node.json(&format!("undo p/ {} {until} --dry-run", before + 3));
     assert!(
         count(&part, "deletedBefore") > 0 && count(&part, "deletedBefore") + count(&part, "restored") == 2999
     );
@@ -277,8 +351,8 @@ fn a_flush_logs_its_caller_and_a_partial_undo_lists_the_rest() {
     let logged = node.error_with("has flushed");
     assert!(logged.contains("default@127.0.0.1:"), "{logged}");
 
-    assert_eq!(count(&node.json("undo p/ 0 --dry-run"), "createdSince"), 3000);
-    let part = node.json(&format!("undo \"\" {}", before + 1));
+    node.refuses(&format!("undo \"\" {before}"), "give UNTIL");
+    let part = node.json(&format!("undo \"\" {} {}", before + 1, before + 3));
     assert_eq!((count(&part, "deletedBefore"), &part["earlierRevision"]), (1024, &json!(before)));
     let rest = node.json(logged.split('`').nth(1).expect("a command"));
     assert_eq!((count(&rest, "deletedBefore"), node.ask("count \"\"")), (0, "count 3001".into()));

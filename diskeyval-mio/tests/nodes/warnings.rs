@@ -83,29 +83,26 @@ fn the_export_of_a_backup_counts_the_keys_that_it_leaves_out() {
 }
 
 #[test]
-fn only_a_quit_that_is_piped_to_ctl_gets_a_warning() {
-    for (script, warns) in
-        [("echo quit | $0 ctl", true), ("echo shutdown | $0 ctl", false), ("$0 ctl quit", false)]
-    {
-        let dir = scratch();
-        let mut node = serving(&dir);
-        let done = shell(&dir, script);
-        assert_eq!((done.status.code(), &text(&done.stdout)[..]), (Some(0), "bye\n"));
-        assert_eq!(
-            text(&done.stderr).starts_with("warning: line 1: `quit` stops the node"),
-            warns,
-            "{done:?}"
-        );
-        assert_eq!(done.stderr.is_empty(), !warns);
-        assert_eq!(node.ended().code(), Some(0));
-    }
+fn quit_ends_only_the_caller_and_shutdown_the_node() {
     let (dir, [port]) = (scratch(), ports());
-    let mut node = replica(&dir, &[port], port, &["--voters", "1", "--allow-client", "admin"]);
+    let mut node = replica(
+        &dir,
+        &[port],
+        port,
+        &["--voters", "1", "--allow-client", "admin", "--control", &dir.file("socket")],
+    );
     node.set("k", "v");
-    let done = shell(&dir, &format!("echo quit | $0 client --connect 127.0.0.1:{port} --secret-file secret"));
-    assert!(done.status.success() && done.stderr.is_empty(), "{done:?}");
-    node.quits();
-    assert!(!node.all_errors().concat().contains("`quit`"));
+    for caller in
+        ["ctl --control socket".to_owned(), format!("client --connect 127.0.0.1:{port} --secret-file secret")]
+    {
+        let done = shell(&dir, &format!("printf 'get k\\nquit\\nset k w\\n' | $0 {caller}"));
+        assert!(done.status.success() && done.stderr.is_empty() && done.stdout == b"value v\n", "{done:?}");
+        let done = shell(&dir, &format!("$0 {caller} quit"));
+        assert!(done.status.code() == Some(2) && text(&done.stdout).contains("`ctl shutdown`"), "{done:?}");
+        assert_eq!(node.ask("get k"), "value v");
+    }
+    assert_eq!(text(&shell(&dir, "echo shutdown | $0 ctl --control socket").stdout), "bye\n");
+    assert_eq!(node.ended().code(), Some(0));
 }
 
 #[test]

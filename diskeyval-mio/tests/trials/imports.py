@@ -82,8 +82,8 @@ class Scene(ExitStack):
         assert welcome
         return Redis(next(int(line.split()[2].split(b":")[1]) for line in welcome if line.startswith(b"n3 ")))
 
-    def imports(self, source: str, left_out: bytes, piped: bytes = b"") -> None:
-        began, command = time.monotonic(), [self.program, "ctl", "--data", "dev/n1", "import", source]
+    def imports(self, source: str, left_out: bytes, piped: bytes = b"", flags: tuple[str, ...] = ()) -> None:
+        began, command = time.monotonic(), [self.program, "ctl", "--data", "dev/n1", "import", source, *flags]
         done = subprocess.run(command, cwd=self.directory, input=piped, capture_output=True, check=False)
         assert done.returncode == 0 and done.stdout.endswith(b" %d\n" % KEYS) and left_out in done.stderr, (done.stdout, done.stderr)
         print(f"{done.stderr.decode()}imported in {time.monotonic() - began:.1f} s")
@@ -123,7 +123,7 @@ def from_redis(scene: Scene, ours: Redis) -> None:
         writes += [[b"EXPIRE", key, b"%d" % (3600 + number)]] * (number % 3 == 0)
         reads += [[b"GET" if number % 4 else b"HGETALL", key], [b"EXPIRETIME", key]]
     theirs.ask([*writes, [b"SELECT", b"0"]])
-    scene.imports(f"redis://127.0.0.1:{port}", b"queue")
+    scene.imports(f"redis://127.0.0.1:{port}", b"queue", flags=("--partial",))
     for read, got, expected in zip(reads, ours.ask(reads), theirs.ask(reads), strict=True):
         if read[0] == b"HGETALL":
             got, expected = (dict(zip(fields[::2], fields[1::2], strict=True)) for fields in (got, expected))

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use diskeyval_proto::internal::{StatusExt, ViewExt};
-use diskeyval_proto::{Expect, KeyRange, Read, Standing, Status, Versioned, View, explain};
+use diskeyval_proto::{Command as Write, Expect, KeyRange, Read, Standing, Status, Versioned, View, explain};
 use serde::Serialize;
 
 use super::operate::{Awaited, Operate, error_reply, failed, json, not_for_clients};
@@ -11,7 +11,7 @@ use super::response::{BYE, Response, write_list};
 use super::row::{Action, Group};
 use super::{Command, batch, deletion, expiry, health, locks, members, ranges, reports, text};
 use crate::api::handle::wait;
-use crate::api::results::Swap;
+use crate::api::results::{Deleted, Swap};
 
 /// Carries out a command, and returns the answer. If the caller leaves, a command that has to wait is abandoned.
 pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'_>) -> Response {
@@ -19,15 +19,17 @@ pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'
         return error_reply("the caller has left").into();
     }
     let answer = match command {
-        Command::Set { key, value } => node.set(key, value).map(|revision| format!("ok {revision}")),
+        Command::Set { key, value } => {
+            node.submit(Write::set(key, value)).map(|outcome| format!("ok {}", outcome.revision()))
+        }
         Command::Get { key } => node.get_with(key.into(), Read::Linearizable).map(read),
         Command::GetLocal { key } => node.get_with(key.into(), Read::Local).map(read),
-        Command::Delete { key } => node.delete(key).map(|deleted| {
+        Command::Delete { key } => node.submit(Write::delete(key)).map(Deleted::from).map(|deleted| {
             format!("ok {} {}", deleted.revision, if deleted.found { "found" } else { "absent" })
         }),
         Command::Cas { key, old, new } => {
             let expect = old.map_or(Expect::Absent, Expect::value);
-            node.compare_and_set(key, expect, new).map(|swap| match swap {
+            node.submit(Write::compare_and_set(key, expect, new)).map(Swap::from).map(|swap| match swap {
                 Swap::Swapped { revision } => format!("ok {revision}"),
                 Swap::Mismatch { actual: Some(actual), .. } => format!("mismatch {actual}"),
                 Swap::Mismatch { actual: None, .. } => "mismatch absent".into(),
@@ -46,7 +48,9 @@ pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'
         }
         Command::Watch { .. } => Ok(error_reply("`watch` works at a terminal: use `changes`")),
         Command::Backup { file } => ranges::backup(node, &file),
-        Command::Peers | Command::Leader | Command::Metrics | Command::Slow if node.is_client() => Err(not_for_clients()),
+        Command::Peers | Command::Leader | Command::Metrics | Command::Slow if node.is_client() => {
+            Err(not_for_clients())
+        }
         Command::State => return node.view().map_or_else(failed, state),
         Command::Peers => Ok(json(&node.peers())),
         Command::Members => node.members().map(|members| json(&members)),
@@ -105,9 +109,12 @@ fn start_polls(command: &Command) -> Option<u32> {
     match command {
         Command::Shutdown | Command::Slow | Command::Largest | Command::Health => Some(0),
         Command::Run(given) if given.row.group == Group::Node => Some(0),
-        Command::Peers | Command::Members | Command::Leader | Command::Status | Command::Metrics | Command::Help => {
-            Some(MAX_START_POLLS)
-        }
+        Command::Peers
+        | Command::Members
+        | Command::Leader
+        | Command::Status
+        | Command::Metrics
+        | Command::Help => Some(MAX_START_POLLS),
         _ => None,
     }
 }

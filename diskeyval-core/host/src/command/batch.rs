@@ -18,6 +18,9 @@ use crate::api::results::Added;
 /// The form of the command, with an example of each operation.
 pub(super) const FORM: &str = r#"batch [{"check":"K","revision":N},{"set":"K","value":"V","seconds":N},{"add":"K","by":N},{"delete":"K"}]"#;
 
+/// The fields that name a key. With `Hex` after its name, each takes hexadecimal digits.
+const KEY_FIELDS: [&str; 4] = ["check", "set", "add", "delete"];
+
 /// Parses the operations of a batch.
 pub(super) fn parse(text: &[u8]) -> Result<Batch, String> {
     let given: Value =
@@ -39,6 +42,47 @@ pub(super) fn parse(text: &[u8]) -> Result<Batch, String> {
 
 fn form() -> String {
     format!("the form is `{FORM}`, and a check takes `revision`, `value` or `absent`")
+}
+
+/// Refuses a text with `\x`. `ctl` means other bytes by it, but in the JSON of a user it can be a part of a path or a script.
+pub(super) fn refuse_escapes(text: &[u8]) -> Result<(), String> {
+    let ops = if text.contains(&b'\\') { objects(text) } else { Vec::new() };
+    for (number, fields) in (1..).zip(&ops) {
+        let mut texts = ["value"].into_iter().chain(KEY_FIELDS);
+        if let Some(name) =
+            texts.find(|name| fields.get(*name).and_then(Value::as_str).is_some_and(text::has_escape))
+        {
+            return Err(format!("operation {number}: {}", ambiguous(name)));
+        }
+    }
+    Ok(())
+}
+
+fn ambiguous(name: &str) -> String {
+    let other = if name == "value" { "hex".into() } else { format!("{name}Hex") };
+    format!(
+        r"`{name}` has `\x`, which may be text or an escape: give the bytes as `{other}`, with two hexadecimal digits each"
+    )
+}
+
+/// Returns a valid batch with its hexadecimal keys as `state` shows them; `None` if it has none.
+pub(super) fn with_escaped_keys(text: &[u8]) -> Option<String> {
+    let mut ops = if text.windows(4).any(|part| part == b"Hex\"") { objects(text) } else { return None };
+    let mut has_any = false;
+    for fields in &mut ops {
+        for name in KEY_FIELDS {
+            if let Some(digits) = fields.remove(&format!("{name}Hex")) {
+                fields.insert(name.into(), text::name(&from_hex(digits.as_str()?.as_bytes())?).into());
+                has_any = true;
+            }
+        }
+    }
+    has_any.then(|| Value::from_iter(ops).to_string())
+}
+
+/// Returns the operations of a batch; none if [`parse`] has to say what is wrong.
+fn objects(text: &[u8]) -> Vec<serde_json::Map<String, Value>> {
+    serde_json::from_slice(text).unwrap_or_default()
 }
 
 /// The names in a JSON object. A map would keep only the last field of each name.
@@ -75,16 +119,25 @@ impl Fields {
     fn text(&mut self, name: &str) -> Result<Option<Vec<u8>>, String> {
         match self.0.remove(name) {
             None => Ok(None),
-            Some(Value::String(given)) => match text::named(&given) {
-                Some(bytes) => Ok(Some(bytes)),
-                None => Err(format!("`{name}` has a `\\` without a meaning")),
-            },
+            Some(Value::String(given)) => text::printed(&given).map(Some).ok_or_else(|| ambiguous(name)),
             Some(_) => Err(format!("`{name}` takes a text in quotation marks")),
         }
     }
 
-    fn written_key(&mut self, name: &str) -> Result<Option<Vec<u8>>, String> {
-        self.text(name)?.map(|key| expiry::protect_lock(&key).map(|()| key)).transpose()
+    /// Returns the bytes of a field, or of the other one that has them as digits.
+    fn bytes(&mut self, name: &str, hex: &str) -> Result<Option<Vec<u8>>, String> {
+        match (self.text(name)?, self.0.remove(hex)) {
+            (given, None) => Ok(given),
+            (None, Some(digits)) => match digits.as_str().and_then(|digits| from_hex(digits.as_bytes())) {
+                None => Err(format!("`{hex}` takes two hexadecimal digits for each byte")),
+                bytes => Ok(bytes),
+            },
+            (Some(_), Some(_)) => Err(format!("`{hex}` takes the place of `{name}`")),
+        }
+    }
+
+    fn written_key(&mut self, name: &str, hex: &str) -> Result<Option<Vec<u8>>, String> {
+        self.bytes(name, hex)?.map(|key| expiry::protect_lock(&key).map(|()| key)).transpose()
     }
 
     fn number<T>(&mut self, name: &str, read: impl Fn(&Value) -> Option<T>) -> Result<Option<T>, String> {
@@ -96,14 +149,8 @@ impl Fields {
 fn operation(given: Value) -> Result<Op, String> {
     let Value::Object(fields) = given else { return Err("it is no object".to_owned()) };
     let mut fields = Fields(fields);
-    let value = match (fields.text("value")?, fields.text("hex")?) {
-        (value, None) => value,
-        (None, Some(digits)) => {
-            Some(from_hex(&digits).ok_or("`hex` takes two hexadecimal digits for each byte")?)
-        }
-        (Some(_), Some(_)) => return Err("`hex` takes the place of `value`".to_owned()),
-    };
-    let op = if let Some(key) = fields.written_key("set")? {
+    let value = fields.bytes("value", "hex")?;
+    let op = if let Some(key) = fields.written_key("set", "setHex")? {
         let value = value.ok_or("`set` needs a `value`")?;
         match fields.0.remove("seconds") {
             Some(given) => Op::set(key, value).expires(expiry::seconds(given.to_string().as_bytes())?),
@@ -113,7 +160,7 @@ fn operation(given: Value) -> Result<Op, String> {
                 None => Op::set(key, value),
             },
         }
-    } else if let Some(key) = fields.text("check")? {
+    } else if let Some(key) = fields.bytes("check", "checkHex")? {
         let revision = fields.number("revision", Value::as_u64)?;
         let absent = fields.0.remove("absent").map(|absent| absent == Value::Bool(true));
         match (revision, value, absent) {
@@ -124,9 +171,9 @@ fn operation(given: Value) -> Result<Op, String> {
         }
     } else if value.is_some() {
         return Err("`value` belongs to `set` or `check`".to_owned());
-    } else if let Some(key) = fields.written_key("add")? {
+    } else if let Some(key) = fields.written_key("add", "addHex")? {
         Op::add(key, fields.number("by", Value::as_i64)?.ok_or("`add` needs a number `by`")?)
-    } else if let Some(key) = fields.written_key("delete")? {
+    } else if let Some(key) = fields.written_key("delete", "deleteHex")? {
         Op::delete(key)
     } else {
         return Err("it is no `check`, `set`, `add` or `delete`".to_owned());
@@ -223,6 +270,17 @@ mod tests {
     }
 
     #[test]
+    fn hexadecimal_keys_reach_a_node_as_state_shows_them() {
+        let typed = br#"[{"checkHex":"00","absent":true},{"setHex":"ff","hex":"5c78"},{"addHex":"5c7836","by":1},{"deleteHex":""}]"#;
+        let sent = with_escaped_keys(typed).expect("it has such keys");
+        assert!(
+            !sent.contains("Hex") && parse(typed).is_ok() && parse(sent.as_bytes()) == parse(typed),
+            "{sent}"
+        );
+        assert_eq!(with_escaped_keys(br#"[{"set":"Hex","hex":"ff"}]"#), None);
+    }
+
+    #[test]
     fn what_is_wrong_is_named() {
         for (text, why) in [
             ("", "not JSON"),
@@ -231,6 +289,8 @@ mod tests {
             (r#"[{"delete":"a"},{"drop":"a"}]"#, "operation 2: it is no `check`"),
             (r#"[{"delete":"a","delete":"b"}]"#, "operation 1: `delete` is given twice"),
             (r#"[{"set":"a","hex":"123"}]"#, "two hexadecimal digits"),
+            (r#"[{"set":"a","value":"C:\\x64\\release"}]"#, "as `hex`"),
+            (r#"[{"set":"a","setHex":"61","value":""}]"#, "takes the place of `set`"),
             (r#"[{"set":"a"}]"#, "`set` needs a `value`"),
             (r#"[{"set":"a","value":1}]"#, "`value` takes a text"),
             (r#"[{"add":"a","by":"1"}]"#, "`by` takes a whole number"),

@@ -1,9 +1,11 @@
 //! A valid command, from a line or from separate words.
 
+use diskeyval_proto::{Member, MemberChange};
+
 use super::expiry::protect_lock;
 use super::row::{Action, Group};
-use super::syntax::{self, Reading};
-use super::{Arguments, CallerCommand, Command, Mistake, Operate, Response, answer, error_reply, text};
+use super::syntax::{self, Origin};
+use super::{Arguments, CallerCommand, Command, Mistake, Operate, Response, answer, batch, error_reply};
 use crate::disk::text_files::describe_lookalike;
 
 /// A valid command.
@@ -11,8 +13,6 @@ use crate::disk::text_files::describe_lookalike;
 pub struct Call {
     /// Its row, and its arguments.
     pub given: Arguments,
-    /// Why this is probably not the command that was meant.
-    pub warning: Option<String>,
     /// What a node carries out, unless only the caller can.
     pub for_node: Option<Command>,
     /// What `ctl` and `client` carry out themselves.
@@ -20,12 +20,22 @@ pub struct Call {
 }
 
 impl Call {
-    /// Parses a line. Returns `None` for a blank line, and for a comment.
+    /// Parses a line of a user. Returns `None` for a blank line, and for a comment.
     ///
     /// # Errors
     /// What is wrong with the line.
     pub fn parse(line: &[u8]) -> Result<Option<Call>, Mistake> {
-        let call = syntax::read_line(line).and_then(|read| read.map(Call::new).transpose());
+        Call::parse_from(line, Origin::User)
+    }
+
+    /// Parses a line that `ctl` has sent.
+    pub(crate) fn parse_sent(line: &[u8]) -> Result<Option<Call>, Mistake> {
+        Call::parse_from(line, Origin::Ctl)
+    }
+
+    pub(super) fn parse_from(line: &[u8], origin: Origin) -> Result<Option<Call>, Mistake> {
+        let call = syntax::read_line(line, origin)
+            .and_then(|read| read.map(|given| Call::new(given, origin)).transpose());
         call.map_err(|mistake| with_lookalike(mistake, line))
     }
 
@@ -35,7 +45,7 @@ impl Call {
     /// What is wrong with them.
     pub fn of_words(words: &[&[u8]]) -> Result<Call, Mistake> {
         syntax::read_words(words)
-            .and_then(Call::new)
+            .and_then(|given| Call::new(given, Origin::User))
             .map_err(|mistake| with_lookalike(mistake, &words.join(&b' ')))
     }
 
@@ -46,10 +56,13 @@ impl Call {
     pub fn of(command: &str, arguments: &[&[u8]]) -> Result<Call, Mistake> {
         let words: Vec<&[u8]> =
             command.split(' ').chain((!arguments.is_empty()).then_some("--")).map(str::as_bytes).collect();
-        Call::new((syntax::read_list(&[&words, arguments].concat())?, None))
+        Call::new(syntax::read_list(&[&words, arguments].concat())?, Origin::Ctl)
     }
 
-    fn new((given, warning): Reading) -> Result<Call, Mistake> {
+    fn new(given: Arguments, origin: Origin) -> Result<Call, Mistake> {
+        if origin == Origin::User && given.row.name() == "batch" {
+            batch::refuse_escapes(&given.values[0])?;
+        }
         if given.row.group == Group::Keys && !given.row.only_reads() {
             given.typed().filter(|(kind, _)| kind.is_key()).try_for_each(|(_, key)| protect_lock(key))?;
         }
@@ -61,25 +74,43 @@ impl Call {
         if let Some(Command::Backup { file }) = &for_node {
             for_caller = Some(CallerCommand::Backup { file: file.clone() });
         }
-        Ok(Call { given, warning, for_node, for_caller })
+        if let Some(Command::Change(MemberChange::AddLearner { member: Member { node, address: None } })) =
+            &for_node
+            && origin == Origin::User
+            && given.row.required_flag().is_none()
+        {
+            return Err(given.row.mistake(format!(
+                "`add {node} 1` counts, and `add {node}=HOST:PORT` adds a member; for a member that connects by itself, \
+                 type `add --no-address {node}`"
+            )));
+        }
+        Ok(Call { given, for_node, for_caller })
     }
 
     /// Returns the same command with `--dry-run`, if it can have that flag and lacks it.
     pub fn as_dry_run(&self) -> Option<Call> {
         let Arguments { row, mut flags, values } = self.given.clone();
         flags.push(row.flag(b"--dry-run").filter(|flag| !self.given.has(flag))?);
-        Call::new((Arguments::new(row, flags, values).ok()?, None)).ok()
+        Call::new(Arguments::new(row, flags, values).ok()?, Origin::Ctl).ok()
     }
 
-    /// Returns a line that a node reads as exactly this command.
+    /// Returns a line that a node reads as exactly this command. Nodes of 0.1.7 know neither `--no-address` nor hexadecimal keys.
     pub fn line(&self) -> Vec<u8> {
-        syntax::write_line(&self.given, |_| true)
+        let row = self.given.row;
+        if row.required_flag() == Some("--no-address") {
+            [b"add ", &self.given.values[0][..]].concat()
+        } else if row.name() == "batch"
+            && let Some(json) = batch::with_escaped_keys(&self.given.values[0])
+        {
+            [b"batch ", json.as_bytes()].concat()
+        } else {
+            syntax::write_line(&self.given, Origin::Ctl)
+        }
     }
 
     /// Returns such a line that a person can read and type.
     pub fn typed_line(&self) -> String {
-        let is_plain = |line: &[u8]| str::from_utf8(line).is_ok_and(|line| text::one_line(line) == line);
-        String::from_utf8_lossy(&syntax::write_line(&self.given, is_plain)).into_owned()
+        String::from_utf8_lossy(&syntax::write_line(&self.given, Origin::User)).into_owned()
     }
 
     /// Carries out the command at a node or client of this process.

@@ -5,7 +5,9 @@
 //! have written meanwhile are saved once more, as doubtful, and deleted without a condition: a busy key would never match.
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{KeyRangeExt, Lifetime, ViewExt, is_lock_key};
+use diskeyval_proto::internal::{
+    Action, Condition, KeyRangeExt, Lifetime, OpExt, StatusExt, ViewExt, is_lock_key,
+};
 use diskeyval_proto::{Error, Expect, KeyRange, Op, OpResult, Read, Refusal, Scan, Status, View};
 
 use super::history::replay;
@@ -77,16 +79,7 @@ impl Deletion<'_> {
                 info!(target: log::HANDLE, node = %self.node.id(), "`delete --prefix {}` begins after revision {}", text::quoted(prefix), self.before);
             }
             if std::mem::take(&mut wants_copy) {
-                match find_room(self.node, prefix) {
-                    Ok((deleted, status)) => {
-                        *copy = Some(
-                            Writer::create(&deleted, &status, prefix, self.before).map_err(without_copy)?,
-                        )
-                    }
-                    Err(why) => {
-                        info!(target: log::HANDLE, node = %self.node.id(), "`delete --prefix` saves no copy: {why}")
-                    }
-                }
+                *copy = self.begin_copy(prefix)?;
             }
             if !is_caller_waiting() {
                 return Err(caller_has_left());
@@ -98,6 +91,22 @@ impl Deletion<'_> {
             let Some(rest) = rest else { return Ok(()) };
             range = rest;
         }
+    }
+
+    /// Creates the safety copy; none at a client, and at a node without a directory.
+    fn begin_copy(&self, prefix: &[u8]) -> Result<Option<Writer>, Error> {
+        if self.node.is_client() || self.node.status()?.activity().directory.is_none() {
+            return Ok(None);
+        }
+        let (deleted, status) = find_room(self.node, prefix).map_err(without_copy)?;
+        if status.level < 3 {
+            // `undo` has to know the later deletions, also after a restart. Snapshots have them from the first entry of level 3 on.
+            // If this one fails, `undo` is refused then.
+            let _ = self.node.batch(
+                Op::new(prefix.to_vec(), Action::Check).with_condition(Condition::AbsentSince(0)).into(),
+            );
+        }
+        Writer::create(&deleted, &status, prefix, self.before).map(Some).map_err(without_copy)
     }
 
     /// Carries out deletions, and returns the places of those whose condition has failed.
@@ -168,13 +177,16 @@ fn save(copy: &Writer, view: &View, is_doubtful: bool, pairs: Vec<Pair<'_>>) -> 
         .map_err(without_copy)
 }
 
+/// Returns the prefix of those keys with a prefix that can belong to locks, if any can.
+pub fn prefix_of_locks(prefix: &[u8]) -> Option<&[u8]> {
+    let queues = QUEUES.as_bytes();
+    if queues.starts_with(prefix) { Some(queues) } else { prefix.starts_with(queues).then_some(prefix) }
+}
+
 /// Answers with the number of keys that a deletion would take.
 pub(super) fn count(node: &dyn Operate, prefix: &[u8]) -> Result<String, Error> {
     let mut count = node.scan(Scan::from(KeyRange::prefix(prefix)).count_only())?.count;
-    let queues = QUEUES.as_bytes();
-    let overlap =
-        if queues.starts_with(prefix) { Some(queues) } else { prefix.starts_with(queues).then_some(prefix) };
-    let mut next = overlap.map(|prefix| Scan::from(KeyRange::prefix(prefix)).keys_only());
+    let mut next = prefix_of_locks(prefix).map(|prefix| Scan::from(KeyRange::prefix(prefix)).keys_only());
     while let Some(scan) = next {
         let page = node.scan(scan)?;
         count = page
@@ -211,7 +223,9 @@ pub(super) fn delete_prefix(
             format!("ok {until} {count}")
         }
         Err(error) => {
-            warn!(target: log::HANDLE, node = %id, "`delete --prefix` has stopped after {count} keys: `undo {prefix} {before}` brings them back {source}");
+            // A write without an answer may have had its effect.
+            let until = node.view().map_or(until, |view| view.revision().max(until));
+            warn!(target: log::HANDLE, node = %id, "`delete --prefix` has stopped after {count} keys: `undo {prefix} {before} {until}` brings them back {source}");
             text::one_line(&format!(
                 "unknown: {count} keys are deleted, and others may be left: repeat the command ({error})"
             ))

@@ -7,13 +7,12 @@ use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
-    Backup, BackupStream, Batch, BatchResult, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics,
-    NodeId, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Command as Write, Error, KeyRange, MemberChange, MemberStatus,
+    Metrics, NodeId, Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
 };
 
 use super::operate::{Operate, caller_has_left, not_for_clients};
 use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, wait};
-use crate::api::results::{Deleted, Swap};
 use crate::net::renewal::RenewalError;
 
 impl Handle {
@@ -48,16 +47,8 @@ impl<N: AsRef<Handle>> Operate for N {
         self.as_ref().is_client()
     }
 
-    fn set(&self, key: Vec<u8>, value: Vec<u8>) -> Result<u64, Error> {
-        wait(self.as_ref().set(key, value)).map(|commit| commit.revision)
-    }
-
-    fn delete(&self, key: Vec<u8>) -> Result<Deleted, Error> {
-        wait(self.as_ref().delete(key))
-    }
-
-    fn compare_and_set(&self, key: Vec<u8>, expect: Expect, value: Vec<u8>) -> Result<Swap, Error> {
-        wait(self.as_ref().compare_and_set(key, expect, value))
+    fn submit(&self, write: Write) -> Result<Outcome, Error> {
+        wait(self.as_ref().submit(write))
     }
 
     fn batch(&self, batch: Batch) -> Result<BatchResult, Error> {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use diskeyval_proto::{Batch, ConfigError, Expiry, KeyRange, Member, MemberChange, NodeId, Position};
 
+use super::syntax::Origin;
 use super::{Arguments, Call};
 
 /// A command of an operator.
@@ -118,7 +119,11 @@ impl Command {
     /// # Errors
     /// What is wrong with the line.
     pub fn parse(line: &[u8]) -> Result<Option<Command>, String> {
-        Call::parse(line).map_err(|mistake| mistake.why)?.map(Call::into_command).transpose()
+        Command::parse_from(line, Origin::User)
+    }
+
+    pub(super) fn parse_from(line: &[u8], origin: Origin) -> Result<Option<Command>, String> {
+        Call::parse_from(line, origin).map_err(|mistake| mistake.why)?.map(Call::into_command).transpose()
     }
 }
 
@@ -167,7 +172,9 @@ pub(super) fn change(given: &Arguments) -> Result<Command, String> {
         given.text(0).unwrap_or_default().split_ascii_whitespace().map(str::parse).collect();
     let named = named.map_err(|error| error.to_string())?;
     Ok(Command::Change(match (given.row.name(), &named[..]) {
-        ("add", [member]) => MemberChange::AddLearner { member: member.clone() },
+        ("add", [member]) if member.address.is_none() || given.row.required_flag().is_none() => {
+            MemberChange::AddLearner { member: member.clone() }
+        }
         ("promote", [Member { node, address: None }]) => MemberChange::Promote { node: node.clone() },
         ("remove", [Member { node, address: None }]) => MemberChange::Remove { node: node.clone() },
         ("address", [Member { node, address: Some(address) }]) => {

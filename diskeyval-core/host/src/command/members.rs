@@ -7,7 +7,6 @@ use diskeyval_proto::internal::StatusExt;
 use diskeyval_proto::{Error, Member, MemberChange, NodeId, Part, Read, Refusal};
 
 use super::operate::Operate;
-use crate::log;
 
 /// The time limit: a new member may have to receive a large snapshot.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -60,7 +59,7 @@ pub(super) fn change(
     }
 }
 
-/// `add K` is `add K BY` without its number more often than it is a member without an address.
+/// The `ctl` of 0.1.7 also sends `add K` if its user has forgotten the number of `add K BY`.
 fn check_addition(node: &dyn Operate, id: &NodeId) -> Option<String> {
     let key = || Bytes::copy_from_slice(id.as_str().as_bytes());
     let found = node.get_with(key(), Read::Linearizable).or_else(|_| node.get_with(key(), Read::Local));
@@ -71,10 +70,7 @@ fn check_addition(node: &dyn Operate, id: &NodeId) -> Option<String> {
         Ok(Some(_)) => {
             Some(format!("{id} is a key: `add {id} 1` counts, and `add {id}=HOST:PORT` adds a member"))
         }
-        _ => {
-            log::warn!(target: log::HANDLE, node = %node.id(), "{id} is added as a member without an address: `remove {id}` undoes that");
-            None
-        }
+        _ => None,
     }
 }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
-    Backup, BackupStream, Batch, BatchResult, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics,
-    NodeId, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Command as Write, Error, KeyRange, MemberChange, MemberStatus,
+    Metrics, NodeId, Outcome, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned, View, Watched,
 };
 use serde::Serialize;
 
@@ -14,7 +14,6 @@ use super::response::Response;
 use super::text;
 pub use crate::api::handle::Awaited;
 use crate::api::handle::Lock;
-use crate::api::results::{Deleted, Swap};
 use crate::net::renewal::RenewalError;
 
 /// A node or client that commands are sent to. Calls block until it has answered. Each corresponds to the method of the same name of
@@ -24,10 +23,7 @@ pub trait Operate {
     fn id(&self) -> &NodeId;
     /// Returns `true` if this is a client of nodes, which can carry out commands about keys only.
     fn is_client(&self) -> bool;
-    /// Returns the revision.
-    fn set(&self, key: Vec<u8>, value: Vec<u8>) -> Result<u64, Error>;
-    fn delete(&self, key: Vec<u8>) -> Result<Deleted, Error>;
-    fn compare_and_set(&self, key: Vec<u8>, expect: Expect, value: Vec<u8>) -> Result<Swap, Error>;
+    fn submit(&self, write: Write) -> Result<Outcome, Error>;
     fn batch(&self, batch: Batch) -> Result<BatchResult, Error>;
     /// Takes a lock for another process. Waits for `timeout` at most.
     fn hold(
@@ -70,7 +66,12 @@ pub trait Operate {
     /// The permission ends if the caller leaves.
     fn init(&self, timeout: Duration, is_caller_waiting: Awaited<'_>) -> Result<bool, Error>;
     /// Returns the first revision of the new cluster.
-    fn init_from(&self, backup: Backup, timeout: Duration, is_caller_waiting: Awaited<'_>) -> Result<u64, Error>;
+    fn init_from(
+        &self,
+        backup: Backup,
+        timeout: Duration,
+        is_caller_waiting: Awaited<'_>,
+    ) -> Result<u64, Error>;
     /// Returns the first revision of the new cluster.
     fn recover_accepting_data_loss(&self, timeout: Duration) -> Result<u64, Error>;
     fn reload(&self) -> Result<(), RenewalError>;

@@ -126,7 +126,7 @@ impl Row {
 
     /// Returns this word if it is one of the flags.
     pub(super) fn flag(&self, word: &[u8]) -> Option<&'static str> {
-        let mut words = self.form.split([' ', '[', ']']);
+        let mut words = self.form.split([' ', '[', '|', ']']);
         words.find(|flag| flag.starts_with("--") && flag.as_bytes() == word)
     }
 

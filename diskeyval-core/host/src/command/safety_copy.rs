@@ -237,6 +237,12 @@ impl Reader {
         field(value, value_hex)
     }
 
+    /// Reads the pages, and returns the last revision up to a limit, with whether its page is open.
+    pub(super) fn last_revision(&mut self, limit: u64) -> Option<(u64, bool)> {
+        let pages = std::iter::from_fn(|| self.next_page(Duration::ZERO).ok().flatten());
+        pages.map(|page| (page.revision, page.is_open)).filter(|(revision, _)| *revision <= limit).max()
+    }
+
     /// Returns the next page, with the TTLs that are left at a date.
     pub(super) fn next_page(&mut self, now: Duration) -> io::Result<Option<Page>> {
         let mut page = self.next.take();

@@ -10,6 +10,7 @@ use super::kinds::Command;
 use super::line::Line;
 use super::operate::{Awaited, Operate, error_reply};
 use super::response::{BYE, Response};
+use super::syntax::Origin;
 
 /// The reply to a line.
 #[derive(Debug, PartialEq, Eq)]
@@ -24,7 +25,7 @@ pub enum Reply {
     End,
 }
 
-/// Carries out the command in a line that was read with this limit.
+/// Carries out the command of a user, in a line that was read with this limit.
 ///
 /// # Errors
 /// The reply to a line that is invalid, or asks the node nothing.
@@ -34,10 +35,20 @@ pub fn respond(
     longest: usize,
     is_caller_waiting: Awaited<'_>,
 ) -> Result<Response, Reply> {
+    respond_to(Origin::User, node, line, longest, is_caller_waiting)
+}
+
+fn respond_to(
+    origin: Origin,
+    node: &dyn Operate,
+    line: &Line,
+    longest: usize,
+    is_caller_waiting: Awaited<'_>,
+) -> Result<Response, Reply> {
     Err(match line {
         Line::End => Reply::End,
         Line::TooLong => Reply::Answer(error_reply(&format!("the line is longer than {longest} bytes"))),
-        Line::Whole(line) => match Command::parse(line) {
+        Line::Whole(line) => match Command::parse_from(line, origin) {
             Ok(None) => Reply::None,
             Ok(Some(Command::Shutdown)) => Reply::Quit,
             Ok(Some(command)) => return Ok(answer(node, command, is_caller_waiting)),
@@ -46,7 +57,7 @@ pub fn respond(
     })
 }
 
-/// Answers one line for a caller that may disconnect. Breaks after `quit` and at the end of the input.
+/// Answers one line of `ctl`, which may disconnect. Breaks after `quit` and at the end of the input.
 pub(crate) fn answer_line(
     node: &dyn Operate,
     line: &Line,
@@ -54,7 +65,7 @@ pub(crate) fn answer_line(
     output: &mut impl Write,
     is_caller_waiting: Awaited<'_>,
 ) -> io::Result<ControlFlow<()>> {
-    match respond(node, line, longest, is_caller_waiting) {
+    match respond_to(Origin::Ctl, node, line, longest, is_caller_waiting) {
         Ok(response) => response.write_to(output)?,
         Err(Reply::None) => {}
         Err(Reply::Answer(answer)) => writeln!(output, "{answer}")?,

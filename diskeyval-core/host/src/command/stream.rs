@@ -27,7 +27,11 @@ pub enum Piece {
 }
 
 /// A long answer. All of it is of one revision.
-pub struct Stream<'n>(Box<dyn FnMut() -> Piece + 'n>);
+pub struct Stream<'n> {
+    /// Returns the next piece, and counts the keys that it leaves out.
+    next: Box<dyn FnMut(&mut usize) -> Piece + 'n>,
+    spared: usize,
+}
 
 impl<'n> Stream<'n> {
     /// Begins the answer of a node, which may end meanwhile.
@@ -59,28 +63,28 @@ impl<'n> Stream<'n> {
 
     /// Begins the answer of a client, which reads page by page.
     pub fn of_client(client: &'n dyn Operate, command: &CallerCommand) -> Stream<'n> {
-        let (first, form) = match command {
-            CallerCommand::Keys { prefix } => {
-                (Scan::from(KeyRange::prefix(&prefix[..])).keys_only(), Form::Keys)
-            }
-            CallerCommand::Export { prefix, is_local: false, .. } => {
-                (Scan::from(KeyRange::prefix(&prefix[..])), Form::Export)
+        let first = match command {
+            CallerCommand::Keys { prefix } => Scan::from(KeyRange::prefix(&prefix[..])).keys_only(),
+            CallerCommand::Export { .. } => {
+                return Stream::of_line(
+                    "refused: a client cannot read TTLs, so no exported key would expire: use `diskeyval ctl export`".into(),
+                );
             }
             _ => return Stream::of_line(failed(&not_for_clients())),
         };
         let (mut next, mut count) = (Some(first), 0_usize);
-        Stream(Box::new(move || match next.take().map(|scan| client.scan(scan)) {
+        Stream::new(move |_| match next.take().map(|scan| client.scan(scan)) {
             None => Piece::Answer(format!("ok {count}")),
             Some(Err(error)) => Piece::Answer(failed(&error)),
             Some(Ok(page)) => {
                 let mut lines = String::new();
                 for (key, found) in &page.pairs {
-                    count += usize::from(form.write(&mut lines, key, &found.value, None));
+                    count += usize::from(Form::Keys.write(&mut lines, key, &found.value, None));
                 }
                 next = page.next;
                 Piece::Chunk(lines.into())
             }
-        }))
+        })
     }
 
     /// Begins the export of a view, such as that of a backup.
@@ -90,41 +94,48 @@ impl<'n> Stream<'n> {
 
     /// Returns the next piece. Do not call it after the answer.
     pub fn next_piece(&mut self) -> Piece {
-        (self.0)()
+        (self.next)(&mut self.spared)
+    }
+
+    /// Returns how many locks and leased keys an export has left out so far.
+    pub fn spared(&self) -> usize {
+        self.spared
+    }
+
+    fn new(next: impl FnMut(&mut usize) -> Piece + 'n) -> Stream<'n> {
+        Stream { next: Box::new(next), spared: 0 }
     }
 
     fn of_line(line: String) -> Stream<'n> {
-        Stream(Box::new(move || Piece::Answer(line.clone())))
+        Stream::new(move |_| Piece::Answer(line.clone()))
     }
 
     fn of_bytes(bytes: Bytes) -> Stream<'n> {
         let (length, mut bytes) = (bytes.len(), Some(bytes));
-        Stream(Box::new(move || {
-            bytes.take().map_or_else(|| Piece::Answer(format!("ok {length}")), Piece::Chunk)
-        }))
+        Stream::new(move |_| bytes.take().map_or_else(|| Piece::Answer(format!("ok {length}")), Piece::Chunk))
     }
 
     fn of_backup(mut backup: BackupStream) -> Stream<'n> {
-        Stream(Box::new(move || match backup.next() {
+        Stream::new(move |_| match backup.next() {
             Some(Ok(bytes)) => Piece::Chunk(bytes),
             Some(Err(fault)) => {
                 Piece::Answer(text::one_line(&format!("refused: {}", BackupError::Memory(fault))))
             }
             None => Piece::Answer(format!("ok {}", backup.revision())),
-        }))
+        })
     }
 
     fn of_view(view: View, mut range: KeyRange, form: Form) -> Stream<'n> {
         let mut count = 0_usize;
-        Stream(Box::new(move || {
+        Stream::new(move |spared| {
             let (mut lines, mut last, mut buffer) = (String::new(), None, Vec::new());
             for (key, found) in view.pairs(&range).take(CHUNK_KEYS) {
                 last = Some(key);
                 let key = key.join(&mut buffer);
                 // A lease cannot be carried to another cluster.
-                if form == Form::Keys || !view.has_lease(key) {
-                    count += usize::from(form.write(&mut lines, key, found.value, view.expires_in(key)));
-                }
+                let is_written = (form == Form::Keys || !view.has_lease(key))
+                    && form.write(&mut lines, key, found.value, view.expires_in(key));
+                *if is_written { &mut count } else { &mut *spared } += 1;
                 if lines.len() >= CHUNK_BYTES {
                     break;
                 }
@@ -132,7 +143,7 @@ impl<'n> Stream<'n> {
             let Some(last) = last else { return Piece::Answer(format!("ok {count}")) };
             range = range.rest(&last.to_bytes(), false);
             Piece::Chunk(lines.into())
-        }))
+        })
     }
 }
 
@@ -166,7 +177,7 @@ pub(super) fn export_line(key: &[u8], value: &[u8], ttl: Option<Duration>) -> St
 /// Returns a field of an export. A text has one meaning only if it lacks `\x`, by which the first format has marked escapes.
 fn field(name: &str, bytes: &[u8]) -> String {
     match str::from_utf8(bytes) {
-        Ok(text) if !text.contains("\\x") => format!(r#""{name}":{}"#, json(&text)),
+        Ok(text) if !text::has_escape(text) => format!(r#""{name}":{}"#, json(&text)),
         _ => format!(r#""{name}Hex":"{}""#, to_hex(bytes)),
     }
 }

@@ -9,22 +9,24 @@ mod lines;
 mod tests;
 mod words;
 
-use super::row::Row;
+use super::row::{Kind, Row};
 use super::table::TABLE;
 use super::{Arguments, Mistake};
 pub(super) use lines::{QUOTED, read_line, write_line};
 pub(super) use words::{read_list, read_words};
 
-/// A command, and why it is probably not the one that was meant.
-pub(super) type Reading = (Arguments, Option<String>);
+/// Who has written a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// A person or a script. What can be meant in two ways is refused.
+    User,
+    /// `ctl`, which has checked the command of its user already, and writes any bytes as `state` shows them.
+    Ctl,
+}
 
 /// Returns the rows that a name and the flags right after it can stand for. There is at least one.
-fn rows_for<'w>(
-    name: &[u8],
-    rest: impl Iterator<Item = &'w [u8]>,
-) -> Result<Vec<&'static Row>, Mistake> {
-    let named: Vec<&Row> =
-        TABLE.iter().filter(|row| row.name().as_bytes() == name).collect();
+fn rows_for<'w>(name: &[u8], rest: impl Iterator<Item = &'w [u8]>) -> Result<Vec<&'static Row>, Mistake> {
+    let named: Vec<&Row> = TABLE.iter().filter(|row| row.name().as_bytes() == name).collect();
     let Some(first) = named.first() else { return Err(no_command(name).into()) };
     let mut flags = rest.map_while(|word| named.iter().find_map(|row| row.flag(word)));
     let flag = flags.find(|flag| named.iter().any(|row| row.required_flag() == Some(flag)));
@@ -50,6 +52,27 @@ fn looks_like_option(word: &[u8]) -> bool {
     matches!(word, [b'-', b'-', letter, ..] if letter.is_ascii_alphabetic())
 }
 
+/// Returns `true` if the words of a value end with an option of the `SET` of Redis.
+fn ends_like_redis_set(words: &[&[u8]]) -> bool {
+    match words {
+        [_, .., b"NX"] => true,
+        [_, .., unit, time] => {
+            matches!(*unit, b"EX" | b"PX" | b"ex" | b"px")
+                && !time.is_empty()
+                && time.iter().all(u8::is_ascii_digit)
+        }
+        _ => false,
+    }
+}
+
+fn options_of_redis(row: &Row) -> Mistake {
+    row.mistake(format!(
+        "the value ends with an option of Redis: `setex SECONDS K V` gives a TTL, and `cas K - V` sets only a new key; if it is text, \
+         put `--` after `{}`",
+        row.name()
+    ))
+}
+
 /// Returns the name of an option for a message. What follows `=` may be a secret.
 fn option_name(word: &[u8]) -> String {
     String::from_utf8_lossy(word)
@@ -61,40 +84,38 @@ fn option_name(word: &[u8]) -> String {
 
 fn unknown_option(row: &Row, word: &[u8]) -> Mistake {
     let (name, option) = (row.name(), option_name(word));
+    let takes_text = row.parameters().any(|(kind, _)| kind.takes_any_bytes());
+    let as_text =
+        if takes_text { format!("; if it is text, put `--` after `{name}`") } else { String::new() };
     row.mistake(format!(
-        "`{name}` has no option {option} here, and those of `ctl` and `client` stand before the command; {}",
+        "`{name}` has no option {option} here, and those of `ctl` and `client` stand before the command{as_text}; {}",
         row.wrong_form()
     ))
 }
 
-/// Refuses an option in the place of a file, an id or a number. Returns a warning for one in the place of a key.
-fn check_options(given: &Arguments) -> Result<Option<String>, Mistake> {
+/// Refuses an option in the place of a file, an id or a number.
+fn check_options(given: &Arguments) -> Result<(), Mistake> {
     let mut words = given
         .typed()
         .filter(|(kind, _)| !kind.takes_any_bytes())
         .flat_map(|(_, value)| value.split(is_blank));
-    if let Some(word) = words.find(|word| looks_like_option(word) || is_help(word)) {
-        return Err(unknown_option(given.row, word));
-    }
-    let key = given.typed().find(|(kind, key)| kind.is_key() && looks_like_option(key));
-    Ok(key.map(|(_, key)| {
-        format!("{} is taken for a key, since `{}` has no such option", option_name(key), given.row.name())
-    }))
+    words
+        .find(|word| looks_like_option(word) || is_help(word))
+        .map_or(Ok(()), |word| Err(unknown_option(given.row, word)))
 }
 
-/// Returns `help NAME` if the words ask for it, and otherwise what was read. A value can be `--help`, and a key `-h`.
+/// Returns `help NAME` in place of a mistake, if the words after the name ask for it. The help succeeds, so a word that may be a part
+/// of a value does not count.
 fn or_help<'w>(
     name: &[u8],
-    mut words: impl Iterator<Item = &'w [u8]> + Clone,
-    read: Result<Reading, Mistake>,
-) -> Result<Reading, Mistake> {
-    let is_asked = match &read {
-        Ok((given, warning)) => {
-            given.values == [b"--help"]
-                && (warning.is_some()
-                    || words.all(|word| word != b"--") && given.typed().all(|(kind, _)| !kind.is_key()))
-        }
-        Err(_) => words.any(is_help) && TABLE.iter().any(|row| row.name().as_bytes() == name),
-    };
-    if is_asked { Ok((read_list(&[b"help", name])?, None)) } else { read }
+    words: impl Iterator<Item = &'w [u8]>,
+    read: Result<Arguments, Mistake>,
+) -> Result<Arguments, Mistake> {
+    read.or_else(|mistake| {
+        let Some(row) = TABLE.iter().find(|row| row.name().as_bytes() == name) else { return Err(mistake) };
+        let takes_value = row.parameters().any(|(kind, _)| kind == Kind::Value);
+        let mut words =
+            words.take_while(|word| *word != b"--").take(if takes_value { 1 } else { usize::MAX });
+        if words.any(is_help) { read_list(&[b"help", name]) } else { Err(mistake) }
+    })
 }

@@ -5,7 +5,9 @@ use super::row::Access::{self, AnyReads, AnyWrites, OperatorReads, OperatorWrite
 use super::row::Group::{self, Keys, Locks, Members, Moving, Node, Prefixes};
 use super::row::{Action, Row};
 use super::syntax::QUOTED;
-use super::{CallerCommand, Command, batch, for_callers, help, history, init, kinds, reports, undo, usage};
+use super::{
+    CallerCommand, Command, ImportFlags, batch, for_callers, help, history, init, kinds, reports, undo, usage,
+};
 
 const fn row(
     form: &'static str,
@@ -42,7 +44,8 @@ pub(super) static TABLE: &[Row] = &[
         Action::Command(|given| Ok(Command::Add { key: given.bytes(0), by: given.parsed(1)? }))).with_bare_keys(),
     row("batch JSON", Keys, AnyWrites, "all or none of [{\"set\":\"K\",\"value\":\"V\"},{\"delete\":\"K\"}]", "JSON",
         Action::Command(|given| Ok(Command::Batch(batch::parse(&given.bytes(0))?))))
-        .notes("further operations are {\"check\":\"K\",\"revision\":N} and {\"add\":\"K\",\"by\":N}"),
+        .notes("further operations are {\"check\":\"K\",\"revision\":N} and {\"add\":\"K\",\"by\":N}; `hex` takes a value as \
+            hexadecimal digits, and `setHex`, `checkHex`, `addHex` and `deleteHex` a key; text with \\x needs that form"),
     row("setex SECONDS K V", Keys, AnyWrites, "gives K the value V, and deletes K after that time", "ok REVISION",
         Action::Command(|given| Ok(Command::SetExpiring { ttl: given.ttl(0)?, key: given.bytes(1), value: given.bytes(2) }))).with_bare_keys(),
     row("expire K SECONDS|never", Keys, AnyWrites, "changes when K expires", "ok REVISION found | ok REVISION absent",
@@ -78,21 +81,24 @@ pub(super) static TABLE: &[Row] = &[
     row("delete --prefix PREFIX [--dry-run] [--no-copy]", Prefixes, AnyWrites, "removes all keys with this prefix", "ok REVISION COUNT",
         Action::Command(kinds::delete_prefix))
         .notes("the keys of locks stay; --dry-run only counts the keys; the node keeps a copy for `undo` for up to a day, unless --no-copy is given"),
-    row("undo PREFIX REVISION [UNTIL] [--dry-run] [--overwrite]", Prefixes, OperatorWrites, "brings back the keys that were deleted after REVISION", "JSON",
+    row("undo PREFIX REVISION [UNTIL] [--dry-run] [--overwrite] [--force]", Prefixes, OperatorWrites, "brings back the keys that a deletion has taken", "JSON",
         Action::Run(undo::undo))
         .notes("`undo PREFIX REVISION UNTIL` takes back the deletions in that range, with `--overwrite` all its writes, and leaves \
-            alone every key that has changed since, has expired or had a lease. It knows only this node's history and safety copies, so \
-            a key returns if the node has forgotten that it was deleted again.; --dry-run shows what would be done"),
+            alone every key that has changed since, has expired or had a lease. It is refused if the node has forgotten which keys were \
+            deleted again, unless `--force` is given.; --dry-run shows what would be done; without UNTIL, it is refused if \
+            several deletions can be meant"),
     row("backup FILE", Moving, OperatorReads, "writes all keys to a new file (-: stdout of `ctl`)", "ok REVISION",
         Action::Command(|given| Ok(Command::Backup { file: given.file(0) }))),
-    row("export PREFIX [FILE] [--local]", Moving, AnyReads, "keys with their values and TTLs, to a new file or stdout", "ok COUNT",
+    row("export PREFIX [FILE] [--local]", Moving, OperatorReads, "keys with their values and TTLs, to a new file or stdout", "ok COUNT",
         Action::Caller(|given| CallerCommand::Export { prefix: given.bytes(0), file: given.file(1), is_local: given.has("--local") }))
-        .notes("with --local, `ctl` exports what its node has, also without a majority"),
-    row("import FILE [--literal]", Moving, AnyWrites, "sets the keys of an export, of etcd, Consul or Redis", "ok REVISION COUNT",
-        Action::Caller(|given| CallerCommand::Import { file: given.file(0), is_literal: given.has("--literal") }))
+        .notes("locks and leased keys are left out, and counted on stderr; with --local, `ctl` exports what its node has, also without a majority"),
+    row("import FILE [--literal|--escaped] [--partial] [--stale]", Moving, AnyWrites, "sets the keys of an export, of etcd, Consul or Redis", "ok REVISION COUNT",
+        Action::Caller(|given| CallerCommand::Import { file: given.file(0), flags: ImportFlags::of(given) }))
         .notes("FILE (-: stdin) comes from `export`, `etcdctl get -w json` or `consul kv export`, or is \
-            redis://[USER@]HOST[:PORT][/DATABASE], with the password in REDISCLI_AUTH; --literal takes \\xNN in lines of JSON for text"),
-    row("import --between REVISION UNTIL FILE [--dry-run]", Moving, AnyWrites, "sets only the keys whose last write lies in that range", "ok REVISION COUNT",
+            redis://[USER@]HOST[:PORT][/DATABASE], with the password in REDISCLI_AUTH; lines of JSON with \\x need --literal, which \
+            keeps that text, or --escaped, which reads it as `scan` and exports of format 1 have it; --partial accepts a source of which \
+            something would be lost, such as lists; --stale accepts a replica that has lost its master"),
+    row("import --between REVISION UNTIL FILE [--dry-run] [--literal|--escaped] [--partial] [--stale]", Moving, AnyWrites, "sets only the keys whose last write lies in that range", "ok REVISION COUNT",
         Action::Caller(for_callers::import_between))
         .notes("FILE comes from `diskeyval backup export`; the range begins after REVISION, and includes UNTIL; no key is created or \
             deleted; stderr says how many keys stay absent or keep another value; --dry-run lists those there, and on stdout the keys \
@@ -126,7 +132,9 @@ pub(super) static TABLE: &[Row] = &[
     row("transfer [ID]", Node, OperatorWrites, "transfers leadership to ID, or to the most up-to-date voter", "ok",
         Action::Command(kinds::transfer))
         .notes("here and in changes of the members, a host with one replica can stand for its ID"),
-    row("add ID[=HOST:PORT]", Members, OperatorWrites, "ID is brought up to date, and does not vote", "ok REVISION",
+    row("add ID=HOST:PORT", Members, OperatorWrites, "ID is brought up to date, and does not vote", "ok REVISION",
+        Action::Command(kinds::change)),
+    row("add --no-address ID", Members, OperatorWrites, "the same for a node that connects by itself", "ok REVISION",
         Action::Command(kinds::change)),
     row("promote ID", Members, OperatorWrites, "ID votes, once it has caught up", "ok REVISION",
         Action::Command(kinds::change)),
@@ -156,6 +164,6 @@ pub(super) static TABLE: &[Row] = &[
         Action::Run(help::in_one_line)),
     row("shutdown", Node, OperatorWrites, "stops the node in order", "bye",
         Action::Command(|_| Ok(Command::Shutdown))),
-    row("quit", Node, AnyWrites, "leaves `client` or the prompt of `ctl`; else stops the node", "bye",
+    row("quit", Node, AnyWrites, "ends `ctl` or `client`; typed to a node itself, stops it", "bye",
         Action::Command(|_| Ok(Command::Shutdown))),
 ];

@@ -9,6 +9,16 @@ pub use diskeyval_proto::text::named;
 pub use diskeyval_proto::text::one_line;
 pub use diskeyval_proto::text::unescape;
 
+/// Returns `true` if a text can be meant as it is, and also as [`name`] shows other bytes.
+pub fn has_escape(text: &str) -> bool {
+    text.contains("\\x")
+}
+
+/// Returns the bytes that [`name`] shows as exactly this text. So `C:\x64` is not taken for `C:d`.
+pub(super) fn printed(text: &str) -> Option<Vec<u8>> {
+    named(text).filter(|bytes| name(bytes) == text)
+}
+
 /// Returns bytes as a JSON string, as commands take a key.
 pub(super) fn quoted(bytes: &[u8]) -> String {
     json_line(serde_json::Value::from(name(bytes)).to_string())

@@ -4,12 +4,13 @@
 
 mod from_copies;
 mod from_history;
+mod named_deletion;
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Lifetime, OpExt};
-use diskeyval_proto::{Error, Expect, Op, Read, Status};
+use diskeyval_proto::{Error, Expect, Op, Read, Refusal, Status};
 use serde::Serialize;
 
 use super::operate::json;
@@ -29,20 +30,17 @@ enum Fate {
     WrittenSince,
     Expired,
     Leased,
-    /// The key has come and gone since the revision, as a finished job does.
-    CreatedSince,
     /// An earlier batch of the same deletion has taken the key.
     DeletedBefore,
 }
 
-const FATES: [Fate; 8] = [
+const FATES: [Fate; 7] = [
     Fate::Restored,
     Fate::RestoredWithTtl,
     Fate::Deleted,
     Fate::WrittenSince,
     Fate::Expired,
     Fate::Leased,
-    Fate::CreatedSince,
     Fate::DeletedBefore,
 ];
 
@@ -80,8 +78,10 @@ struct Undo<'u> {
     prefix: Vec<u8>,
     after: u64,
     /// Later updates are no part of the mistake.
-    until: Option<u64>,
+    until: u64,
     overwrites: bool,
+    /// Keys come back although they may have been deleted again.
+    is_forced: bool,
     fates: BTreeMap<Bytes, Fate>,
     summary: Summary,
 }
@@ -97,6 +97,10 @@ struct Summary {
     /// The revision that would undo `deletedBefore`, too.
     #[serde(skip_serializing_if = "Option::is_none")]
     earlier_revision: Option<u64>,
+}
+
+fn refused(why: String) -> Error {
+    Refusal::ByNode { why, is_temporary: false }.into()
 }
 
 impl Undo<'_> {
@@ -140,11 +144,13 @@ pub(super) fn undo(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> Res
         steps,
         prefix,
         after,
-        until,
+        until: after,
         overwrites: given.has("--overwrite"),
+        is_forced: given.has("--force"),
         fates: BTreeMap::new(),
         summary,
     };
+    undo.until = until.map_or_else(|| undo.find_until(&view), Ok)?;
     let done = match undo.plan_from_history(view)? {
         Some(plan) => undo.write(&plan),
         None => undo.restore_copies(),

@@ -123,5 +123,5 @@ fn watch(client: &Client, range: KeyRange) -> Result<(), Failure> {
         };
         commands::print_part(format!("{line}\n").as_bytes())?;
     }
-    Ok(())
+    Err(Failure::failed("the watch has ended, since the client has stopped"))
 }

@@ -8,17 +8,18 @@ mod in_process;
 mod pretty;
 mod watch;
 
+use std::cell::Cell;
 use std::ffi::OsString;
 use std::io::{self, BufReader, ErrorKind, IsTerminal, Read, Write};
 
 use diskeyval_host::command::line::Line;
-use diskeyval_host::command::{Command, 
-    Call, CallerCommand, LOCK_NEEDS_COMMAND, Mistake, Piece, describe_command, error_reply, list_commands,
-    list_in_one_line, not_for_clients, read_command,
+use diskeyval_host::command::{
+    Call, CallerCommand, Command, LOCK_NEEDS_COMMAND, Mistake, Piece, describe_command, error_reply,
+    list_commands, list_in_one_line, not_for_clients, read_command,
 };
 
 use crate::exit::{Answered, Failure};
-use crate::{lines, log, terminal};
+use crate::{lines, terminal};
 pub(crate) use answer::Answer;
 pub(crate) use deletion::for_shell;
 pub(crate) use files::{is_stdout, save_stream, unreadable};
@@ -27,9 +28,6 @@ pub(crate) use watch::Watch;
 
 /// The longest accepted line. No node accepts a longer one, whatever its limits are.
 const LONGEST: usize = 64 << 20;
-
-/// Files for `client` and `redis-cli` often end with `quit`, which there ends only the session.
-const QUIT_STOPS_THE_NODE: &str = "`quit` stops the node: remove the line if the node shall run on, or write `shutdown` to stop it without this warning";
 
 /// A node or client that answers commands: in this process, or at a control socket.
 pub(crate) trait Target {
@@ -56,6 +54,9 @@ pub(crate) trait Target {
 
     /// Lets the node count a backup that is saved.
     fn note_backup(&mut self);
+
+    /// Returns how many locks and leased keys the last export has left out. A node of 0.1.7 does not tell.
+    fn count_spared(&mut self) -> Option<u64>;
 
     /// Returns the options by which `ctl` reaches this node, each with a space after it.
     fn options(&self) -> String {
@@ -126,7 +127,14 @@ pub(crate) fn help(call: &Call, is_client: bool) -> Option<Result<(), Failure>> 
 
 /// Carries out a command, and prints its answer.
 pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Result<(), Failure> {
-    call.warning.iter().for_each(|warning| log::warning(warning));
+    // Sessions end before this. As an argument, it would end `ctl` and let a script believe that the node has stopped.
+    if call.given.row.name() == "quit" {
+        return Err(reject(
+            "`quit` only ends a prompt or a file of commands: `ctl shutdown` stops the node"
+                .to_owned()
+                .into(),
+        ));
+    }
     // A node of 0.1.7 would take the lock, and nothing could release it.
     if let Some(Command::Lock { .. }) = &call.for_node {
         return Err(reject(LOCK_NEEDS_COMMAND.to_owned().into()));
@@ -151,23 +159,33 @@ pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Resul
         let text = terminal::is_pretty().then(|| pretty::render(call, &answer.kept)).flatten();
         print_data(text.as_ref().map_or(&answer.kept, |text| text.as_bytes()))
     });
-    deletion.into_iter().for_each(|deletion| deletion.say_how_to_undo(target, &answer.kept, source));
+    deletion.into_iter().for_each(|deletion| deletion.report(target, &answer.kept, source));
     outcome(&answer.kept)?;
-    if call.given.row.name() == "batch" && has_failed_addition(&answer.kept) {
-        return Err(Failure::answered(Answered::Refused, &answer.kept));
-    }
+    check_effect(call, &answer.kept)?;
     // The exit code of a refusal would deny the effect.
     printed.map_err(|failure| if call.given.row.only_reads() { failure } else { failure.after_an_effect() })
 }
 
-/// Returns `true` for the answer to a batch that `add` would have refused, too. A failed check is no failure.
-fn has_failed_addition(answer: &[u8]) -> bool {
-    let answer: serde_json::Value = serde_json::from_slice(answer).unwrap_or_default();
-    let mut results = answer["results"].as_array().into_iter().flatten().filter_map(|result| result.as_str());
-    results.any(|result| result == "not a number" || result.starts_with("out of range"))
+/// Fails for an answer that is no refusal, and yet says that nothing was done.
+fn check_effect(call: &Call, answer: &[u8]) -> Result<(), Failure> {
+    let failed = match call.for_node {
+        Some(Command::Expire { .. }) if answer.ends_with(b" absent\n") => Answered::NotSo,
+        Some(Command::Batch(_)) => {
+            let answer: serde_json::Value = serde_json::from_slice(answer).unwrap_or_default();
+            let mut results =
+                answer["results"].as_array().into_iter().flatten().filter_map(|result| result.as_str());
+            match answer["applied"] == true {
+                true => return Ok(()),
+                false if results.any(|result| result.starts_with("mismatch")) => Answered::NotSo,
+                false => Answered::Refused,
+            }
+        }
+        _ => return Ok(()),
+    };
+    Err(Failure::answered(failed, answer))
 }
 
-/// Carries out all commands on stdin. The first one that fails determines the exit code.
+/// Carries out the commands on stdin, up to `quit`. The first one that fails determines the exit code.
 pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
     if terminal::is_stdin_a_null_device() {
         return Err(Failure::input(
@@ -175,26 +193,32 @@ pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
         ));
     }
     let mut input = lines::decoded(BufReader::new(io::stdin())).map_err(Failure::failed)?;
-    let mut first_failure = None;
+    let (mut first_failure, is_cut) = (None, Cell::new(false));
+    let is_last_line_whole = || {
+        is_cut.set(terminal::has_caller_left());
+        !is_cut.get()
+    };
     for number in 1_u64.. {
-        let done =
-            match read_command(&mut input, LONGEST, &lines::is_last_line_whole).map_err(Failure::failed)? {
-                Line::End => break,
-                Line::TooLong => Err(Failure::input(format!("the line is longer than {LONGEST} bytes"))),
-                Line::Whole(line) => Call::parse(&line).map_err(reject).and_then(|call| {
-                    let Some(mut call) = call else { return Ok(()) };
-                    if call.given.row.name() == "quit" && !target.is_client() {
-                        call.warning = Some(QUIT_STOPS_THE_NODE.into());
-                    }
-                    call.warning = call.warning.map(|warning| format!("line {number}: {warning}"));
-                    run(target, &call, Source::Stdin)
-                }),
-            };
-        if let Err(failure) = done {
+        let done = match read_command(&mut input, LONGEST, &is_last_line_whole).map_err(Failure::failed)? {
+            Line::End if is_cut.get() => Err(Failure::input(
+                "the last line was not run: it has no line feed, and nobody reads its answer",
+            )),
+            Line::End => break,
+            Line::TooLong => Err(Failure::input(format!("the line is longer than {LONGEST} bytes"))),
+            Line::Whole(line) => match Call::parse(&line).map_err(reject) {
+                Ok(Some(call)) if call.given.row.name() == "quit" => break,
+                Ok(Some(_)) if target.is_lost() => Err(Failure::failed(
+                    "the connection to the node is lost, so the commands from here on were not run",
+                )),
+                Ok(Some(call)) => run(target, &call, Source::Stdin),
+                other => other.map(drop),
+            },
+        };
+        if let Some(failure) = done.err().filter(|failure| !failure.is_success()) {
             first_failure.get_or_insert(failure.report_line((!io::stdin().is_terminal()).then_some(number)));
-        }
-        if target.is_lost() {
-            break;
+            if target.is_lost() || is_cut.get() {
+                break;
+            }
         }
     }
     first_failure.map_or(Ok(()), Err)

@@ -13,10 +13,9 @@ use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use diskeyval_host::command::{Command, Call, CallerCommand, Piece, to_hex};
+use diskeyval_host::command::{Call, CallerCommand, Command, Piece, to_hex};
 use diskeyval_host::options::variables;
 use diskeyval_host::{CONTROL_SOCKET, ControlStream, TRY_AGAIN};
-use diskeyval_mio::{Member, MemberChange};
 use serde_json::Value;
 
 use crate::args::CtlArgs;
@@ -216,14 +215,14 @@ const FROZEN: &str = "the node does not answer: its process is stopped or hangs 
 
 impl Target for Connection<'_> {
     fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure> {
-        let change = if let Some(Command::Change(change)) = &call.for_node { Some(change) } else { None };
         if let Some(Command::Changes { within, .. }) = &call.for_node {
             self.answers.get_mut().expected_silence = WATCH_WAIT.min(*within);
         }
         if call.given.row.form.starts_with("unlock --force") {
             self.introduce()?;
         }
-        let progress = change.map(|_| catching_up::show(&self.socket));
+        let progress =
+            matches!(call.for_node, Some(Command::Change(_))).then(|| catching_up::show(&self.socket));
         let line = if call.given.row.name() == "init" { self.init_line("init") } else { call.line() };
         let done = self.exchange_into(&line, answer);
         drop(progress);
@@ -231,13 +230,6 @@ impl Target for Connection<'_> {
             FROZEN if call.given.row.only_reads() => Failure::failed(FROZEN),
             why => Failure::unknown(format!("{why}: whether the command had its effect is not known")),
         })?;
-        if let Some(MemberChange::AddLearner { member: Member { node, address: None } }) = change
-            && answer.kept.starts_with(b"ok ")
-        {
-            log::warning(&format!(
-                "{node} is a member now, without an address, so it has to connect by itself; if you meant to count, `remove {node}` and `add {node} 1`"
-            ));
-        }
         if [&b"error: the form of"[..], b"error: \""].iter().any(|start| answer.kept.starts_with(start))
             && call.given.row.name() != "help"
         {
@@ -273,6 +265,11 @@ impl Target for Connection<'_> {
         if let Err(error) = self.exchange(b"attached saved") {
             self.lose(&error);
         }
+    }
+
+    fn count_spared(&mut self) -> Option<u64> {
+        let answer = self.exchange(b"attached spared").map_err(|error| self.lose(&error)).ok()?;
+        str::from_utf8(answer.trim_ascii_end()).ok()?.strip_prefix("ok ")?.parse().ok()
     }
 
     fn options(&self) -> String {

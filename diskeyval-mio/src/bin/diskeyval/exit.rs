@@ -157,6 +157,11 @@ impl Failure {
         Failure { why: format!("{}; {more}", self.why), ..self }
     }
 
+    /// Returns `true` if the command only ends early, since its reader has had enough.
+    pub(crate) fn is_success(&self) -> bool {
+        self.code == 0
+    }
+
     /// Prints the error to stderr.
     pub(crate) fn report(&self) -> ExitCode {
         #[cfg(unix)]
@@ -173,7 +178,7 @@ impl Failure {
     /// Prints the error of one among several commands to stderr, with the number of its line. Returns only its exit code.
     pub(crate) fn report_line(self, number: Option<u64>) -> Failure {
         match number {
-            Some(number) if !matches!(self.code, 0 | NOT_SO) => {
+            Some(number) if self.code != NOT_SO => {
                 log::error(&format!("line {number}: {}", without_pem(&self.why)))
             }
             _ => _ = self.report(),

@@ -8,8 +8,8 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use diskeyval_core::Instant;
+use diskeyval_host::command::{COMMAND_GRACE, Call, Command, lock_busy_reply, text};
 use diskeyval_host::{Clock, Lock, wait};
-use diskeyval_host::command::{Command, COMMAND_GRACE, Call, lock_busy_reply, text};
 use diskeyval_mio::{Error, Refusal};
 use signal_hook::consts::SIGINT;
 

@@ -79,7 +79,7 @@ pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
         }
         Ending::Quit | Ending::Signal => Ok(()),
         Ending::Removed => Err(Failure::removed(format!(
-            "{id} was removed from its cluster: to use it again, start it and add it (`add {id}`, at a member)"
+            "{id} was removed from its cluster: to use it again, start it and add it (`add {id}=HOST:PORT`, at a member)"
         ))),
         Ending::Node => Err(match (failure, fault) {
             (Some(failure), _) => failure,
@@ -180,8 +180,9 @@ pub(crate) fn drive(node: &Node, driver: Driver) -> Result<(), Failure> {
 fn say_how_to_join(node: &Node, host: &str, advertised: Option<Address>) {
     if is_no_member(node) {
         let address = advertised.or_else(|| reached_at(node, host));
+        let flag = if address.is_none() { "--no-address " } else { "" };
         let own = Member { node: node.id().clone(), address };
-        log::notice(&format!("waiting to be added: type `add {own}` at a member of the cluster"));
+        log::notice(&format!("waiting to be added: type `add {flag}{own}` at a member of the cluster"));
     }
 }
 
@@ -215,7 +216,8 @@ fn watch(node: &Node, session: &Arc<Session>, reports_leaders: bool, discovers: 
                 // The process ends. If the node starts again from its disk, it waits to be admitted again.
                 Some(Event::Removed) if serves => drop(session.end(Ending::Removed)),
                 Some(Event::Removed) => {
-                    let anew = format!("it waits until it is added again: type `add {own}` at a member");
+                    let anew =
+                        format!("it waits until it is added again: type `add {own}=HOST:PORT` at a member");
                     log::notice(&format!("this node was removed from its cluster; {anew}"));
                 }
                 _ => {}

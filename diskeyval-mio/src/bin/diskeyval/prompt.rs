@@ -13,7 +13,7 @@ use crate::commands::{self, Source, Target, Watch};
 use crate::exit::Failure;
 use crate::notices;
 use crate::session::Session;
-use crate::{log, terminal};
+use crate::terminal;
 
 /// Whose prompt it is.
 #[derive(Clone, Copy, PartialEq)]
@@ -72,7 +72,7 @@ pub(crate) fn serve<T: Target>(
         editor.add_history_entry(&line)?;
         let _busy = session.busy();
         let done = match Call::parse(line.as_bytes()).map_err(commands::reject) {
-            Ok(Some(call)) => match &call.for_node {
+            Ok(Some(call)) => match call.for_node {
                 Some(Command::Shutdown) if owner == Owner::Node || call.given.row.name() == "quit" => {
                     return Ok(());
                 }
@@ -89,16 +89,15 @@ pub(crate) fn serve<T: Target>(
     Ok(())
 }
 
-/// Asks before a write that is doubtful, or concerns many keys.
+/// Asks before a write that concerns many keys.
 fn run<T: Target>(
-    mut call: Call,
+    call: Call,
     connect: &impl Fn() -> Result<T, Failure>,
     editor: &mut DefaultEditor,
 ) -> Result<(), Failure> {
-    let (warning, dry_run) = (call.warning.take(), call.as_dry_run());
-    warning.iter().for_each(|warning| log::warning(warning));
+    let dry_run = call.as_dry_run();
     dry_run.iter().try_for_each(|dry_run| commands::run(&mut connect()?, dry_run, Source::Prompt))?;
-    if !call.given.row.only_reads() && (warning.is_some() || dry_run.is_some()) {
+    if dry_run.is_some() {
         let question = if call.given.row.form.starts_with("delete --prefix") {
             "Delete so many keys?"
         } else {

@@ -81,7 +81,10 @@ fn no_command_but_unlock_force_changes_the_key_of_a_lock() {
         assert_eq!(dev.ask(caller, &["delete", "--prefix", "lock/3/", "--dry-run"]), "count 0\n");
         assert!(dev.ask(caller, &["delete", "--prefix", "lock/3/"]).ends_with(" 0\n"));
     }
-    dev.ask("ctl", &["undo", "", &revision, "--overwrite"]);
+    let done = dev.ctl(&["delete", "--prefix", "lock/"]);
+    assert!(done.status.success() && text(&done.stderr).contains("1 key is left out: held by"), "{done:?}");
+    let until = dev.ask("ctl", &["set", "k", "w"]).trim_end().replace("ok ", "");
+    dev.ask("ctl", &["undo", "", &revision, &until, "--overwrite"]);
     assert_eq!(queue(), before);
     assert_eq!(job.finish(), Some(0));
 }

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{
-    Backup, BackupStream, Batch, BatchResult, Error, Expect, KeyRange, MemberChange, MemberStatus, Metrics, NodeId,
-    Op, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Command, Error, KeyRange, MemberChange, MemberStatus, Metrics,
+    NodeId, Op, Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
 };
 use diskeyval_host::Lock;
 use diskeyval_host::command::{Awaited, Call, Operate};
-use diskeyval_mio::{Bytes, Config, Deleted, Node, RenewalError, Swap};
+use diskeyval_mio::{Bytes, Config, Node, RenewalError};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::{Config as Cases, TestRunner};
@@ -221,9 +221,7 @@ impl Operate for Observed<'_> {
     forward! {
         id() -> &NodeId;
         is_client() -> bool;
-        set(key: Vec<u8>, value: Vec<u8>) -> Result<u64, Error>;
-        delete(key: Vec<u8>) -> Result<Deleted, Error>;
-        compare_and_set(key: Vec<u8>, expect: Expect, value: Vec<u8>) -> Result<Swap, Error>;
+        submit(command: Command) -> Result<Outcome, Error>;
         hold(name: &[u8], ttl: Duration, timeout: Duration, waits: Awaited<'_>) -> Result<Option<Lock>, Error>;
         scan(scan: Scan) -> Result<Page, Error>;
         position(range: &KeyRange) -> Result<Position, Error>;
@@ -258,6 +256,10 @@ fn start(dir: &Scratch) -> (Node, diskeyval_mio::Lease) {
     let node = Node::start(config).expect("it starts");
     node.wait_ready(PATIENCE).expect("it serves");
     let lease = node.lease(Duration::from_secs(86_400)).expect("it serves");
+    // The first deletion of a cluster has one more write, which would shift the steps between which programs write.
+    let first = Observed::new(&node, &lease, "first/".into());
+    first.write(Write::Set(0));
+    first.delete_prefix(true, Vec::new());
     (node, lease)
 }
 
@@ -295,6 +297,24 @@ fn a_deleted_key_is_listed_although_its_last_value_had_a_lease() {
         observed.write(Write::SetLeased(0));
         observed.write(Write::Delete(0));
         assert!(!observed.undo(&deletion.expect("a key is deleted")), "the history has the deletion");
+    }
+}
+
+#[test]
+fn a_key_that_a_program_deletes_during_a_deletion_stays_absent() {
+    let dir = Scratch::new();
+    let (node, lease) = start(&dir);
+    // The program deletes its key before the page is saved, or just after that.
+    for views in [1, 2] {
+        let observed = Observed::new(&node, &lease, format!("{views}/"));
+        (0..2).for_each(|key| observed.write(Write::Set(key)));
+        let mut meanwhile = vec![Vec::new(); views];
+        meanwhile.push(vec![Write::Delete(0)]);
+        assert!(!observed.undo(&observed.delete_prefix(true, meanwhile).expect("a key is deleted")));
+        assert_eq!(
+            [0, 1].map(|key| observed.view().get(observed.key(key).as_bytes()).is_some()),
+            [false, true]
+        );
     }
 }
 

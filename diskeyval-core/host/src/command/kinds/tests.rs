@@ -105,7 +105,7 @@ fn changes_of_members_are_parsed() {
     let n4 = NodeId::new("n4").expect("a name");
     let changes = [
         ("add n4=[::1]:8054", MemberChange::AddLearner { member: member("n4=[::1]:8054") }),
-        ("add n4", MemberChange::AddLearner { member: member("n4") }),
+        ("add --no-address n4", MemberChange::AddLearner { member: member("n4") }),
         ("promote n4", MemberChange::Promote { node: n4.clone() }),
         ("remove n4", MemberChange::Remove { node: n4 }),
         (
@@ -118,8 +118,8 @@ fn changes_of_members_are_parsed() {
     }
     for (line, said) in [
         ("add n4=host", "there is no port"),
-        ("add n 4=host:1", "`add ID[=HOST:PORT]`"),
-        ("add", "`add ID[=HOST:PORT]`"),
+        ("add n 4=host:1", "`add ID=HOST:PORT`"),
+        ("add", "`add ID=HOST:PORT`"),
         ("promote n4=h:1", "`promote ID`"),
         ("promote", "`promote ID`"),
         ("remove n4 n5", "`remove ID`"),
@@ -213,8 +213,7 @@ fn commands_without_arguments_take_none_and_flags_need_theirs() {
     }
     let forced = Command::ForceUnlock { name: "a b".into(), token: None };
     assert_eq!(Command::parse(br#"unlock --force "a b""#), Ok(Some(forced)));
-    for line in
-        ["unlock --force", "unlock --force k x", "delete --prefix", r#"delete --prefix """#, "keys a"]
+    for line in ["unlock --force", "unlock --force k x", "delete --prefix", r#"delete --prefix """#, "keys a"]
     {
         assert!(Command::parse(line.as_bytes()).is_err(), "{line}");
     }

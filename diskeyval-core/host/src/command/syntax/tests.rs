@@ -1,7 +1,6 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::command::row::Kind;
 use crate::command::{Call, Command, describe_command, list_commands};
 
 const AWKWARD: [&[u8]; 18] = [
@@ -39,16 +38,14 @@ fn check(row: &'static Row, first: &[u8], others: &[u8]) {
     let needs_dashes = values.iter().any(|value| value.starts_with(b"--") || value == br#""""#);
     let head = [row.name()].into_iter().chain(row.required_flag()).chain(needs_dashes.then_some("--"));
     let words: Vec<&[u8]> = head.map(str::as_bytes).chain(values.iter().copied()).collect();
-    let (given, warning) = read_words(&words).unwrap_or_else(|why| panic!("{words:?}: {why:?}"));
+    let given = read_words(&words).unwrap_or_else(|why| panic!("{words:?}: {why:?}"));
     assert!(
-        given.row == row
-            && warning.is_none()
-            && (0..values.len()).all(|place| given.bytes(place) == values[place]),
+        given.row == row && (0..values.len()).all(|place| given.bytes(place) == values[place]),
         "{words:?}: {given:?}"
     );
-    let line = write_line(&given, |_| true);
+    let line = write_line(&given, Origin::Ctl);
     assert!(!line.contains(&b'\n'));
-    assert_eq!(read_line(&line).map(|read| read.map(|(read, _)| read)), Ok(Some(given)));
+    assert_eq!(read_line(&line, Origin::Ctl), Ok(Some(given)));
 }
 
 #[test]
@@ -82,26 +79,35 @@ fn every_row_has_help_that_fits_and_changes_nothing() {
     assert_eq!(list_commands(false).lines().find(|line| line.len() > 100), None);
 }
 
-/// Returns the line for a node, with `?` after a warning.
+/// Returns the line for a node.
 fn sent(words: &[&str]) -> String {
     match Call::of_words(&words.iter().map(|word| word.as_bytes()).collect::<Vec<_>>()) {
-        Ok(call) => format!(
-            "{}{}",
-            String::from_utf8_lossy(&call.line()),
-            if call.warning.is_some() { " ?" } else { "" }
-        ),
+        Ok(call) => String::from_utf8_lossy(&call.line()).into_owned(),
         Err(_) => "wrong".into(),
     }
 }
 
 #[test]
-fn released_forms_give_the_lines_that_older_nodes_know() {
+fn arguments_give_lines_that_nodes_of_the_last_release_know() {
     for (words, expected) in [
         (&["set k two  words"][..], "set k two  words"),
         (&["set", "k", "two", "words\r"], "set k two words"),
         (&["set", "k", ""], "set k "),
-        (&["set", "--", "v"], "set -- v"),
-        (&["add", "--", "1"], "add -- 1"),
+        (&["set", "--", "--", "v"], "set -- v"),
+        (&["set", "k", "--", "--verbose"], "set k --verbose"),
+        (&["set", "--", "k", "v", "--ttl", "60"], "set k v --ttl 60"),
+        (&["set -- k v --ttl 60"], "set k v --ttl 60"),
+        (&["set", "k", "a", "--", "b"], "set k a -- b"),
+        (&["set", "k", "v --ttl 60"], "set k v --ttl 60"),
+        (&["set", "k", "-token"], "set k -token"),
+        (&["set", "k", "EX", "60"], "set k EX 60"),
+        (&["set", "k", "from", "-5"], "set k from -5"),
+        (&[r#"set k {"run": "ls --all"}"#], r#"set k {"run": "ls --all"}"#),
+        (&[r#"batch [{"set":"k","value":"ls --all ."}]"#], r#"batch [{"set":"k","value":"ls --all ."}]"#),
+        (&["batch", r#"[{"deleteHex":"ff"}]"#], r#"batch [{"delete":"\\xff"}]"#),
+        (&[r#"quoted get "--key""#], "get --key"),
+        (&["add", "--no-address", "n4"], "add n4"),
+        (&["shutdown"], "shutdown"),
         (&["set", "a key", "v"], r#"quoted set "a key" v"#),
         (&["quoted", "get", r#""a key""#], r#"quoted get "a key""#),
         (&["scan", "", "5"], r#"scan "" 5"#),
@@ -120,7 +126,7 @@ fn released_forms_give_the_lines_that_older_nodes_know() {
 }
 
 #[test]
-fn a_certain_mistake_is_refused_and_a_probable_one_gets_a_warning() {
+fn what_can_be_meant_in_two_ways_is_refused() {
     for words in [
         &["status\nquit"][..],
         &["get a\nquit"],
@@ -140,20 +146,34 @@ fn a_certain_mistake_is_refused_and_a_probable_one_gets_a_warning() {
         &["delete", "--prefix", "p", "--dryrun"],
         &["delete", "k", "--dry-run"],
         &["status", "--json"],
-    ] {
-        assert_eq!(sent(words), "wrong", "{words:?}");
-    }
-    for words in [
-        &["set", "k", "v", "--ttl", "60"][..],
+        &["set", "k", "v", "--ttl", "60"],
         &["set k v --ttl 60"],
         &["set", "--ttl", "60", "k", "v"],
         &["set", "k", "--help"],
         &[r#"setex 600 "user 7" v"#],
         &["add", "user 7"],
+        &["add", "visits"],
+        &["add", "--", "1"],
+        &["add", "--no-address", "n4=host:1"],
+        &["set", "--", "v"],
+        &["set", "k", "v", "--help"],
+        &["set", "k", "v", "-t", "60"],
+        &["set", "k", "v", "EX", "60"],
+        &["set k v NX"],
+        &["set k v --data=other"],
+        &["set k ls --help"],
+        &["get", "--rawer"],
+        &["get --rawer"],
+        &["delete --prefix 'p/'"],
+        &["export", "a/", "b/", "file"],
+        &[r#"["set","k","\\xff"]"#],
+        &[r#"quoted get "C:\\x64""#],
+        &["batch", r#"[{"set":"k","value":"\\xff"}]"#],
+        &["batch", r#"[{"delete":"\u005cxff"}]"#],
     ] {
-        assert!(sent(words).ends_with(" ?"), "{words:?}");
+        assert_eq!(sent(words), "wrong", "{words:?}");
     }
-    assert_eq!([&["set", "k", "v", "--help"][..], &["backup", "-h"]].map(sent), ["help set", "help backup"]);
+    assert_eq!([&["set", "--help"][..], &["backup", "-h"]].map(sent), ["help set", "help backup"]);
     assert_eq!(sent(&["remove", "--", "--help"]), r#"["remove","--","--help"]"#);
     for line in [
         "delete --prefix p --dry-run",
@@ -162,5 +182,22 @@ fn a_certain_mistake_is_refused_and_a_probable_one_gets_a_warning() {
     ] {
         let dry_run = Command::DeletePrefix { prefix: "p".into(), saves_copy: true, is_dry_run: true };
         assert_eq!(Command::parse(line.as_bytes()), Ok(Some(dry_run)), "{line}");
+    }
+}
+
+#[test]
+fn the_printed_line_of_an_undo_names_any_prefix() {
+    for prefix in AWKWARD {
+        let call = Call::of("undo", &[prefix, b"7", b"9"]).expect("a command");
+        let line = call.typed_line();
+        assert_eq!(
+            Call::parse(line.as_bytes()).map(|read| read.map(|read| read.given)),
+            Ok(Some(call.given.clone()))
+        );
+        // A line of plain words is printed without quotation marks for the shell.
+        if !line.contains(['"', '\'']) {
+            let words: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();
+            assert_eq!(read_words(&words), Ok(call.given));
+        }
     }
 }

@@ -1,8 +1,8 @@
 //! A command as separate words. A word is never split, and after `--` none is a flag.
 
 use super::{
-    Reading, check_options, is_blank, looks_like_option, no_command, option_name, or_help, read_line,
-    rows_for, unknown_option,
+    Origin, check_options, ends_like_redis_set, is_blank, looks_like_option, no_command, options_of_redis,
+    or_help, read_line, rows_for, unknown_option,
 };
 use crate::command::row::{Kind, Row};
 use crate::command::{Arguments, Mistake};
@@ -12,27 +12,28 @@ struct Sorted<'w> {
     rows: Vec<&'static Row>,
     flags: Vec<&'static str>,
     values: Vec<&'w [u8]>,
-    /// `--` stands before the values.
-    is_exact: bool,
+    /// The place of the first value after `--`.
+    exact_from: Option<usize>,
 }
 
 impl<'w> Sorted<'w> {
     fn of(name: &[u8], words: &[&'w [u8]]) -> Result<Sorted<'w>, Mistake> {
         let rows = rows_for(name, words.iter().copied())?;
-        let (mut flags, mut values, mut is_exact) = (Vec::new(), Vec::new(), false);
+        let (mut flags, mut values, mut exact_from) = (Vec::new(), Vec::new(), None);
+        let parameters = rows[0].parameters().count();
         for (place, word) in words.iter().enumerate() {
-            let after = words.len() - place - 1;
+            let (before, after) = (values.len(), words.len() - place - 1);
+            // The dashes are an argument in `set k --`, `cas k -- new` and `set k a -- b`.
+            let may_end_options =
+                after > 0 && (before == 0 || before < parameters && before + after >= parameters);
             match rows[0].flag(word) {
-                _ if is_exact => values.push(*word),
+                _ if exact_from.is_some() => values.push(*word),
                 Some(flag) if !flags.contains(&flag) => flags.push(flag),
-                // In `set -- v`, the dashes are the key. In `add -- 1`, too: the other reading would add a member.
-                _ if *word == b"--" && values.is_empty() && after > 0 && rows[0].takes(after) => {
-                    is_exact = true
-                }
+                _ if *word == b"--" && may_end_options => exact_from = Some(before),
                 _ => values.push(*word),
             }
         }
-        Ok(Sorted { rows, flags, values, is_exact })
+        Ok(Sorted { rows, flags, values, exact_from })
     }
 
     fn into_arguments(self) -> Result<Arguments, Mistake> {
@@ -55,19 +56,13 @@ pub(in crate::command) fn read_list(words: &[&[u8]]) -> Result<Arguments, Mistak
 }
 
 /// Reads the arguments of a process.
-pub(in crate::command) fn read_words(words: &[&[u8]]) -> Result<Reading, Mistake> {
+pub(in crate::command) fn read_words(words: &[&[u8]]) -> Result<Arguments, Mistake> {
     let mut words = words.to_vec();
     // The script has the line ends of Windows.
     words.last_mut().into_iter().for_each(|last| *last = last.strip_suffix(b"\r").unwrap_or(last));
-    let has_blank = |word: &[u8]| word.trim_ascii().iter().any(is_blank);
     match words[..] {
         [] => Err(no_command(b"").into()),
         [name, ..] if name == b"quoted" || name.iter().any(is_blank) => as_line(&words),
-        // Scripts may rely on this, since these three have always been read as a line.
-        [b"add" | b"range" | b"setex", rest] if has_blank(rest) => Ok((
-            as_line(&words)?.0,
-            Some("the only argument is split at its spaces: give each part as an argument of its own".into()),
-        )),
         [name, ref rest @ ..] => {
             or_help(name, rest.iter().copied(), Sorted::of(name, rest).and_then(as_typed))
         }
@@ -75,7 +70,7 @@ pub(in crate::command) fn read_words(words: &[&[u8]]) -> Result<Reading, Mistake
 }
 
 /// Reads arguments whose first one shows that they are a line.
-fn as_line(words: &[&[u8]]) -> Result<Reading, Mistake> {
+fn as_line(words: &[&[u8]]) -> Result<Arguments, Mistake> {
     let line = words.join(&b' ');
     if line.contains(&b'\n') {
         return Err(
@@ -84,46 +79,43 @@ fn as_line(words: &[&[u8]]) -> Result<Reading, Mistake> {
                 .into(),
         );
     }
-    read_line(&line)?.ok_or_else(|| no_command(&line).into())
+    read_line(&line, Origin::User)?.ok_or_else(|| no_command(&line).into())
 }
 
-/// Allows for what people type: a value of several words, and `'""'` for all keys. Looks for options among the arguments.
-fn as_typed(mut sorted: Sorted<'_>) -> Result<Reading, Mistake> {
-    if sorted.is_exact {
-        return Ok((sorted.into_arguments()?, None));
-    }
-    let (row, values) = (sorted.rows[0], &mut sorted.values);
+/// Allows for what people type: a value of several words, and `'""'` for all keys. Refuses options among the arguments.
+fn as_typed(mut sorted: Sorted<'_>) -> Result<Arguments, Mistake> {
+    let (row, is_exact, values) = (sorted.rows[0], sorted.exact_from.is_some(), &mut sorted.values);
     let kinds: Vec<Kind> = row.parameters().map(|(kind, _)| kind).collect();
-    if let (Some(Kind::Prefix), Some(prefix @ &mut br#""""#)) = (kinds.first(), values.first_mut()) {
-        *prefix = b"";
+    let last = kinds.last().copied();
+    let is_joined = matches!(last, Some(Kind::Value | Kind::List)) && values.len() > kinds.len();
+    // One argument for each parameter can begin with a dash, as a random token may.
+    let is_short_option =
+        |word: &[u8]| is_joined && matches!(word, [b'-', letter, ..] if letter.is_ascii_alphabetic());
+    let mut checked = values.iter().take(sorted.exact_from.unwrap_or(usize::MAX));
+    if let Some(option) = checked.find(|word| looks_like_option(word) || is_short_option(word)) {
+        return Err(unknown_option(row, option));
     }
-    let last = kinds.last().copied().filter(|kind| kind.takes_the_rest());
-    // A variable for a limit is not set. Elsewhere, leaving an argument out would change what happens.
-    while row.only_reads()
-        && last.is_none()
-        && values.last().is_some_and(|word| word.is_empty())
-        && row.takes(values.len() - 1)
-    {
-        values.pop();
+    if !is_exact {
+        if let (Some(Kind::Prefix), Some(prefix @ &mut br#""""#)) = (kinds.first(), values.first_mut()) {
+            *prefix = b"";
+        }
+        // A variable for a limit is not set. Elsewhere, leaving an argument out would change what happens.
+        while row.only_reads()
+            && !last.is_some_and(Kind::takes_the_rest)
+            && values.last().is_some_and(|word| word.is_empty())
+            && row.takes(values.len() - 1)
+        {
+            values.pop();
+        }
     }
-    let rest = if last.is_some() && values.len() >= kinds.len() {
-        values.split_off(kinds.len() - 1)
-    } else {
-        Vec::new()
-    };
-    let option = rest.iter().find(|word| looks_like_option(word));
-    if let [_, .., help @ b"--help"] = rest[..] {
-        return Err(unknown_option(row, help));
+    let rest = if is_joined { values.split_off(kinds.len() - 1) } else { Vec::new() };
+    if !is_exact && last == Some(Kind::Value) && ends_like_redis_set(&rest) {
+        return Err(options_of_redis(row));
     }
-    let lacks_a_word = last != Some(Kind::Value) && rest.iter().any(|word| word.trim_ascii().is_empty());
+    let lacks_a_word = last == Some(Kind::List) && rest.iter().any(|word| word.trim_ascii().is_empty());
     let joined = if lacks_a_word { Vec::new() } else { rest.join(&b' ') };
-    let values = values.iter().copied().chain((!rest.is_empty()).then_some(&joined[..])).collect();
+    let values = values.iter().copied().chain(is_joined.then_some(&joined[..])).collect();
     let given =
-        Sorted { values, rows: sorted.rows, flags: sorted.flags, is_exact: false }.into_arguments()?;
-    let in_value = option.map(|option| {
-        let (option, name) = (option_name(option), row.name());
-        format!("{option} is taken for a part of the value, since `{name}` has no such option: those of `ctl` and `client` stand before the command")
-    });
-    let warning = check_options(&given)?.or(in_value);
-    Ok((given, warning))
+        Sorted { values, rows: sorted.rows, flags: sorted.flags, exact_from: None }.into_arguments()?;
+    if is_exact { Ok(given) } else { check_options(&given).map(|()| given) }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{StatusExt, ViewExt};
-use diskeyval_proto::{Error, Expect, Refusal};
+use diskeyval_proto::{Error, Expect, View};
 
-use super::{Fate, Step, Undo};
+use super::{Fate, Step, Undo, refused};
 use crate::clock::since_1970;
 use crate::command::safety_copy::{Page, Reader};
 use crate::command::text;
@@ -15,25 +15,34 @@ use crate::error::io_error_text;
 /// Values are written once so many bytes of them are in memory.
 const MAX_BYTES: usize = 4 << 20;
 
-fn refused(why: String) -> Error {
-    Refusal::ByNode { why, is_temporary: false }.into()
+/// A key that nobody deletes. A view knows that only as far back as it knows all deletions.
+const NEVER_DELETED: &[u8] = b"\0never deleted\0";
+
+/// The copy in the range whose deletion has ended first.
+struct Oldest {
+    end: u64,
+    path: String,
 }
 
 impl Undo<'_> {
     pub(super) fn restore_copies(&mut self) -> Result<(), Error> {
         let (status, mut seen, mut narrower) = (self.status.clone(), BTreeSet::new(), Vec::new());
-        let (prefix, after, until) = (self.prefix.clone(), self.after, self.until.unwrap_or(u64::MAX));
-        let copies = || Reader::all(&status);
-        // A copy of a longer prefix cannot stand for all that was deleted.
+        let (prefix, after, until) = (self.prefix.clone(), self.after, self.until);
+        let copies = || {
+            Reader::all(&status)
+                .filter(|copy| prefix.starts_with(&copy.prefix) || copy.prefix.starts_with(&prefix))
+        };
+        let mut oldest = Oldest { end: u64::MAX, path: String::new() };
         for mut copy in copies().filter(|copy| copy.after < until) {
+            let Some((end, _)) = copy.last_revision(until).filter(|(end, _)| *end > after) else { continue };
+            // A copy of a longer prefix cannot stand for all that was deleted.
             if prefix.starts_with(&copy.prefix) {
-                while !self.summary.from_copy
-                    && let Ok(Some(page)) = copy.next_page(since_1970())
-                {
-                    self.summary.from_copy = page.revision > after && page.revision <= until;
-                }
-            } else if copy.prefix.starts_with(&prefix) && copy.after >= after && narrower.len() < 3 {
-                narrower.push(format!("`undo {} {}`, ", text::quoted(&copy.prefix), copy.after));
+                self.summary.from_copy = true;
+            } else if narrower.len() < 3 {
+                narrower.push(format!("`undo {} {} {end}`, ", text::quoted(&copy.prefix), copy.after));
+            }
+            if end < oldest.end {
+                oldest = Oldest { end, path: copy.path };
             }
         }
         if !self.summary.from_copy || self.overwrites {
@@ -53,13 +62,27 @@ impl Undo<'_> {
                 status.history_after()
             )));
         }
-        let mut overlapping =
-            copies().filter(|copy| prefix.starts_with(&copy.prefix) || copy.prefix.starts_with(&prefix));
-        overlapping.try_for_each(|copy| self.restore_copy(copy, &mut seen))
+        copies().try_for_each(|copy| self.restore_copy(copy, &mut seen, &oldest))
+    }
+
+    /// Refuses to go on if a key may have been set and deleted again, and the node would not know.
+    fn require_later_deletions(&self, view: &View, Oldest { end, path }: &Oldest) -> Result<(), Error> {
+        if self.is_forced || view.is_absent_since(NEVER_DELETED, *end) {
+            return Ok(());
+        }
+        Err(refused(format!(
+            "this node has forgotten which keys were deleted after revision {end}, so a revoked key could come back: `import` the lines \
+             that you need of {path}, or add --force to restore all of its keys that are absent"
+        )))
     }
 
     /// `seen` has the keys that later deletions have decided.
-    fn restore_copy(&mut self, mut copy: Reader, seen: &mut BTreeSet<Bytes>) -> Result<(), Error> {
+    fn restore_copy(
+        &mut self,
+        mut copy: Reader,
+        seen: &mut BTreeSet<Bytes>,
+        oldest: &Oldest,
+    ) -> Result<(), Error> {
         let (began, mut earlier, mut is_used) = (copy.after, Vec::new(), false);
         let path = copy.path.clone();
         let unreadable = |error| {
@@ -72,6 +95,7 @@ impl Undo<'_> {
             let saved_again: BTreeSet<&Bytes> =
                 next.iter().flat_map(|page| &page.pairs).map(|(key, ..)| key).collect();
             let (view, mut plan, mut bytes) = (self.node.view()?, Vec::new(), 0);
+            self.require_later_deletions(&view, oldest)?;
             is_used |= revision > self.after;
             // The history would not do, since the writes of this command push it out. One deletion of an open page is its own.
             let keys = Vec::from_iter(pairs.iter().map(|(key, ..)| &key[..]));
@@ -83,7 +107,7 @@ impl Undo<'_> {
                 } else if revision <= self.after {
                     earlier.extend(found.is_none().then_some(key));
                     continue;
-                } else if self.until.is_some_and(|until| revision > until) {
+                } else if revision > self.until {
                     // This deletion is no part of the mistake. It only shows that the key must not come back.
                     if found.is_none() {
                         seen.insert(key.clone());

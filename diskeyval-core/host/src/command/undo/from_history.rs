@@ -8,6 +8,7 @@ use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::{Age, Lifetime, StatusExt, ViewExt, is_lock_key};
 use diskeyval_proto::{Cause, Error, Expect, KeyRange, Update, View};
 
+use super::named_deletion::Taken;
 use super::{Fate, Step, Undo};
 use crate::command::history::{replay, replay_all};
 use crate::command::safety_copy::{self, NewPage, Pair, Writer};
@@ -37,16 +38,17 @@ impl Undo<'_> {
                 last: update.clone(),
                 has_loss: false,
             });
-            // Without UNTIL, the list would have every lock that has come and gone.
-            of_key.has_loss |= update.cause == Cause::Deleted
-                && (self.until.is_some() || view.lifetime_before(&update) != Lifetime::Leased);
+            of_key.has_loss |= update.cause == Cause::Deleted;
             of_key.last = update;
         };
         if !replay(self.node, &KeyRange::prefix(&self.prefix[..]), self.after, &view, note)? {
             return Ok(None);
         }
-        let mut plan: Vec<Step> =
-            updates.into_values().filter_map(|updates| self.decide(&view, &updates)).collect();
+        let taken = self.taken().filter(|_| !self.overwrites);
+        let mut plan: Vec<Step> = updates
+            .into_values()
+            .filter_map(|updates| self.decide(&view, &updates, taken.as_ref()))
+            .collect();
         plan.small_sort_by_key(|step| step.revision);
         if let Some(first) = plan.first() {
             self.list_earlier_batches(&view, first.revision)?;
@@ -59,12 +61,16 @@ impl Undo<'_> {
     }
 
     /// Returns the step that brings a key back, or else notes whether the key is to be listed.
-    fn decide(&mut self, view: &View, Updates { first, last, has_loss }: &Updates) -> Option<Step> {
+    fn decide(
+        &mut self,
+        view: &View,
+        Updates { first, last, has_loss }: &Updates,
+        taken: Option<&Taken>,
+    ) -> Option<Step> {
         let key = last.key.clone();
-        let is_in_time = self.until.is_none_or(|until| last.revision <= until);
         // A deletion of many pages takes a while, and a key that was written until its turn gets that value back.
-        let is_deletion = last.value.is_none() && (self.until.is_some() || first.revision == last.revision);
-        let is_undone = is_in_time && (self.overwrites || is_deletion);
+        let is_deletion = last.value.is_none() && !taken.is_some_and(|taken| taken.excludes(last));
+        let is_undone = last.revision <= self.until && (self.overwrites || is_deletion);
         let undone = if is_undone && !self.overwrites { last } else { first };
         let value = undone.previous.as_ref().map(|found| found.value.clone());
         let lifetime = if is_lock_key(&key) || view.has_lease(&key) {
@@ -74,11 +80,8 @@ impl Undo<'_> {
         };
         // With `--overwrite`, the same value may need its former TTL.
         let fate = if value == last.value && (value.is_none() || !is_undone) {
-            let is_lost = self.until.is_none_or(|until| first.revision <= until)
-                && !is_undone
-                && last.value.is_none()
-                && *has_loss;
-            is_lost.then_some(if is_in_time { Fate::CreatedSince } else { Fate::WrittenSince })?
+            let is_lost = first.revision <= self.until && !is_undone && last.value.is_none() && *has_loss;
+            is_lost.then_some(Fate::WrittenSince)?
         } else if is_undone || lifetime == Lifetime::Leased {
             let unchanged =
                 if last.value.is_some() { Expect::Revision(last.revision) } else { Expect::Absent };

@@ -11,7 +11,8 @@
 //! - `attached by NAME` names the caller for the log, in its own words.
 //! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix: `ok DIRECTORY`, or a refusal.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
-//! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`.
+//! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`. `attached spared` answers
+//!   `ok COUNT` for the locks and leased keys that the last export has left out.
 //! - `attached init [MILLISECONDS]` is `init` with a time limit. After `attached init-from [MILLISECONDS]`, the node answers `ok`, and
 //!   the caller sends a backup in such chunks, the last of which is empty. The answer to `init FILE` follows.
 
@@ -27,8 +28,8 @@ use super::{ControlStream, wait};
 use crate::api::handle::{self, Lock};
 use crate::command::line::Line;
 use crate::command::{
-    Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Command, Operate, Piece, Stream, answer_init, answer_line,
-    error_reply, lock_busy_reply, lock_lost_reply, read_command, text, wait_for_start,
+    Awaited, COMMAND_LOCK_TTL, Call, CallerCommand, Command, Operate, Piece, Stream, answer_init,
+    answer_line, error_reply, lock_busy_reply, lock_lost_reply, read_command, text, wait_for_start,
 };
 use crate::net::file_limit::{ConnectionKind, check_file_limit};
 use crate::ports::connections::Connection;
@@ -46,6 +47,8 @@ pub(super) struct Caller<'s> {
     /// Marks the lines of the log that its commands cause.
     span: tracing::Span,
     is_named: bool,
+    /// The keys that the last export has left out.
+    spared: usize,
 }
 
 impl<'s> Caller<'s> {
@@ -58,6 +61,7 @@ impl<'s> Caller<'s> {
             connection,
             span,
             is_named: false,
+            spared: 0,
         }
     }
 
@@ -100,6 +104,9 @@ impl<'s> Caller<'s> {
             node.note_backup();
             return self.send_line("ok");
         }
+        if command == b"spared" {
+            return self.send_line(&format!("ok {}", self.spared));
+        }
         if let Some(name) = command.strip_prefix(b"by ") {
             if !std::mem::replace(&mut self.is_named, true) {
                 self.span.record("by", text::escape(&name[..name.len().min(128)]));
@@ -114,7 +121,7 @@ impl<'s> Caller<'s> {
             let timeout = words.next().and_then(|millis| millis.parse().ok()).map(Duration::from_millis);
             return self.init(&node, name == "init-from", timeout, is_connected);
         }
-        if let Some(Ok(Some(call))) = command.strip_prefix(b"timed ").map(Call::parse)
+        if let Some(Ok(Some(call))) = command.strip_prefix(b"timed ").map(Call::parse_sent)
             && let Some(Command::Lock { name, ttl: wait }) = call.for_node
         {
             return match wait_for_start(&node, is_connected) {
@@ -124,15 +131,13 @@ impl<'s> Caller<'s> {
         }
         // The `ctl` of 0.1.7 names no file for a recording.
         let command = if command.trim_ascii() == b"record" { b"record -" } else { command };
-        let command = match Call::parse(command).map(|call| call?.for_caller) {
+        let command = match Call::parse_sent(command).map(|call| call?.for_caller) {
             Ok(Some(command)) => command,
             Ok(None) => return self.send_line(&error_reply("this command cannot be attached")),
             Err(mistake) => return self.send_line(&error_reply(&mistake.why)),
         };
         // The recording shows why a start takes long.
-        if !matches!(command, CallerCommand::Record { .. })
-            && !wait_for_start(&node, is_connected)
-        {
+        if !matches!(command, CallerCommand::Record { .. }) && !wait_for_start(&node, is_connected) {
             return Ok(());
         }
         let mut stream = Stream::of_node(&node, &command);
@@ -140,7 +145,10 @@ impl<'s> Caller<'s> {
         loop {
             match stream.next_piece() {
                 Piece::Chunk(bytes) => self.send_chunk(&bytes)?,
-                Piece::Answer(line) => return self.send_line(&line),
+                Piece::Answer(line) => {
+                    self.spared = stream.spared();
+                    return self.send_line(&line);
+                }
             }
         }
     }
@@ -267,7 +275,7 @@ fn is_watch(line: &Line) -> bool {
     let has_name = line.windows(7).take(32).any(|word| word == b"changes");
     let waits =
         |call: Call| matches!(call.for_node, Some(Command::Changes { within, .. }) if !within.is_zero());
-    has_name && Call::parse(line).ok().flatten().is_some_and(waits)
+    has_name && Call::parse_sent(line).ok().flatten().is_some_and(waits)
 }
 
 /// Whether the caller has closed the connection. One that has only ended its input still reads the answers.

@@ -10,7 +10,8 @@ use diskeyval_mio::Address;
 
 /// The exit codes of commands that a node answers, from 2 on.
 const EXIT_CODES: &str = "  2  invalid command or option
-  5  `get` found no such key, or `cas` another value
+  4  `import` would lose data, and needs an option that accepts that
+  5  `get` or `expire` found no such key, or `cas` or a check of `batch` another value
   6  unknown outcome: the command may take effect now or later
   8  `health`: the cluster serves, and something is wrong
 

@@ -1,8 +1,9 @@
 //! Says whether and how a `delete --prefix` can be undone. That goes to stderr, since scripts read the answer.
 
-use diskeyval_host::command::Call;
+use diskeyval_host::command::{Call, prefix_of_locks};
 use serde_json::Value;
 
+use super::files::report_spared;
 use super::{Source, Target};
 use crate::exit::Failure;
 use crate::log;
@@ -24,10 +25,7 @@ pub(super) fn begin(target: &mut dyn Target, call: &Call) -> Result<Option<Delet
     } else {
         return Ok(None);
     };
-    let Ok(page) = serde_json::from_slice::<Value>(&target.request(&Call::of("scan", &[&prefix, b"1"])?)?)
-    else {
-        return Ok(None);
-    };
+    let Some(page) = first_page(target, &prefix)? else { return Ok(None) };
     let mut copy = None;
     if !call.given.has("--no-copy") && !page["pairs"][0].is_null() {
         let answer = target.locate_copy(&prefix)?;
@@ -39,11 +37,18 @@ pub(super) fn begin(target: &mut dyn Target, call: &Call) -> Result<Option<Delet
             ));
         }
     }
+    // Finding room for the copy takes a while, and what programs delete meanwhile is no part of this deletion.
+    let page = first_page(target, &prefix)?.unwrap_or(page);
     Ok((!call.given.has("--dry-run")).then(|| Deletion {
         prefix,
         before: page["revision"].to_string(),
         copy,
     }))
+}
+
+/// Returns the first key with a prefix, and the present revision; `None` if the cluster does not serve.
+fn first_page(target: &mut dyn Target, prefix: &[u8]) -> Result<Option<Value>, Failure> {
+    Ok(serde_json::from_slice(&target.request(&Call::of("scan", &[prefix, b"1"])?)?).ok())
 }
 
 impl Deletion {
@@ -53,12 +58,31 @@ impl Deletion {
         Some(Progress::start(move || format!("deleting; the way back: {line}")))
     }
 
-    pub(super) fn say_how_to_undo(self, target: &mut dyn Target, answer: &[u8], source: Source) {
+    /// Says what the deletion has left alone, and how to undo it.
+    pub(super) fn report(self, target: &mut dyn Target, answer: &[u8], source: Source) {
+        if answer.starts_with(b"ok ") {
+            report_spared(self.count_locks(target));
+        }
+        self.say_how_to_undo(target, answer, source);
+    }
+
+    /// After the deletion, only locks have keys among their queues.
+    fn count_locks(&self, target: &mut dyn Target) -> Option<u64> {
+        let answer = target.request(&Call::of("count", &[prefix_of_locks(&self.prefix)?]).ok()?).ok()?;
+        str::from_utf8(answer.trim_ascii_end()).ok()?.strip_prefix("count ")?.parse().ok()
+    }
+
+    fn say_how_to_undo(self, target: &mut dyn Target, answer: &[u8], source: Source) {
+        let now;
         let mut arguments = vec![&self.prefix[..], self.before.as_bytes()];
         let changes = Call::of("changes", &arguments).ok().filter(|_| self.copy.is_none());
         match answer.trim_ascii_end().split(|byte| *byte == b' ').collect::<Vec<_>>()[..] {
             [b"ok", until, count] if count != b"0" => arguments.push(until),
-            [b"unknown:", ..] => {}
+            [b"unknown:", ..] => {
+                now =
+                    first_page(target, &self.prefix).ok().flatten().map(|page| page["revision"].to_string());
+                arguments.extend(now.as_ref().map(String::as_bytes));
+            }
             _ => return,
         }
         let changes =

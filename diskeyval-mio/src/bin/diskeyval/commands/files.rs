@@ -12,7 +12,8 @@ use super::import::{self, Between, Pair};
 use super::{Source, Target, outcome, print, print_data};
 use crate::exit::Failure;
 use crate::progress::{Counter, Progress};
-use crate::{paths, terminal};
+use crate::table::count;
+use crate::{log, paths, terminal};
 
 /// No node takes a larger value, whatever its limits are.
 pub(super) const LARGEST_VALUE: u64 = 16 << 20;
@@ -23,9 +24,10 @@ pub(super) fn run(target: &mut dyn Target, command: &CallerCommand, source: Sour
         CallerCommand::Backup { file } => {
             return send(target, command, file).inspect(|()| target.note_backup());
         }
-        CallerCommand::Export { file, .. } | CallerCommand::Record { file } => {
-            return send(target, command, file);
+        CallerCommand::Export { file, .. } => {
+            return send(target, command, file).inspect(|()| report_spared(target.count_spared()));
         }
+        CallerCommand::Record { file } => return send(target, command, file),
         CallerCommand::GetRaw { key } => return get_raw(target, key),
         CallerCommand::SetFile { key, file } => {
             let value = read_value(open(file, source)?.into_reader(), file)?;
@@ -33,14 +35,21 @@ pub(super) fn run(target: &mut dyn Target, command: &CallerCommand, source: Sour
                 .map_or_else(|answer| answer, |revision| format!("ok {revision}"))
         }
         CallerCommand::InitFrom { file } => target.init_from(&mut open(file, source)?.into_reader(), file)?,
-        CallerCommand::Import { file, is_literal } => import::run(target, file, *is_literal, None, source)?,
-        CallerCommand::ImportBetween { file, after, until, is_dry_run } => {
-            import::run(target, file, false, Some(Between::new(*after, *until, *is_dry_run)?), source)?
+        CallerCommand::Import { file, flags } => import::run(target, file, *flags, None, source)?,
+        CallerCommand::ImportBetween { file, after, until, is_dry_run, flags } => {
+            import::run(target, file, *flags, Some(Between::new(*after, *until, *is_dry_run)?), source)?
         }
     };
     let answer = (answer + "\n").into_bytes();
     let printed = print_data(&answer);
     outcome(&answer).and(printed.map_err(Failure::after_an_effect))
+}
+
+/// Says on stderr how many locks and leased keys a command has left alone.
+pub(super) fn report_spared(keys: Option<u64>) {
+    if let Some(keys @ 1..) = keys {
+        log::notice(&format!("{} left out: held by a lease or lock", count(keys, "key is", "keys are")));
+    }
 }
 
 /// Prints a value and nothing else. Every other answer goes to stderr.
@@ -113,7 +122,7 @@ pub(super) fn unwritable(file: &str, error: &io::Error) -> Failure {
 pub(super) fn write_part(out: &mut dyn Write, part: &[u8], file: &str, is_text: bool) -> Result<(), Failure> {
     out.write_all(part).and_then(|()| out.flush()).map_err(|error| match error.kind() {
         // As `head` does when it has enough.
-        ErrorKind::BrokenPipe if is_text => Failure::of_command(0),
+        ErrorKind::BrokenPipe if is_text && is_stdout(file) => Failure::of_command(0),
         _ => unwritable(file, &error),
     })
 }

@@ -2,33 +2,30 @@
 
 use std::io::Read;
 
-use diskeyval_host::command::{Command, 
+use diskeyval_host::command::{
     Call, CallerCommand, Operate, Piece, Stream, answer_init, locate_copy, not_for_clients,
 };
 
 use super::{Answer, Target};
 use crate::exit::Failure;
-use crate::log;
 
 pub(crate) struct InProcess<'n> {
     node: &'n dyn Operate,
     /// The answer that comes in pieces now.
     stream: Option<Stream<'n>>,
+    /// The keys that the last export has left out.
+    spared: usize,
 }
 
 impl<'n> InProcess<'n> {
     pub(crate) fn new(node: &'n dyn Operate) -> InProcess<'n> {
-        InProcess { node, stream: None }
+        InProcess { node, stream: None, spared: 0 }
     }
 }
 
 impl Target for InProcess<'_> {
     fn request_into(&mut self, call: &Call, answer: &mut Answer) -> Result<(), Failure> {
-        match &call.for_node {
-            // The owner of the node or client ends it.
-            Some(Command::Shutdown) => Ok(()),
-            _ => call.answer(self.node).write_to(answer).map_err(Failure::failed),
-        }
+        call.answer(self.node).write_to(answer).map_err(Failure::failed)
     }
 
     fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure> {
@@ -46,16 +43,15 @@ impl Target for InProcess<'_> {
         self.node.note_backup();
     }
 
+    fn count_spared(&mut self) -> Option<u64> {
+        Some(self.spared as u64)
+    }
+
     fn is_client(&self) -> bool {
         self.node.is_client()
     }
 
     fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {
-        if self.node.is_client() && matches!(command, CallerCommand::Export { .. }) {
-            log::warning(
-                "a client cannot read TTLs, so no exported key expires: `diskeyval ctl export` keeps them",
-            );
-        }
         self.stream = Some(match self.node.is_client() {
             true => Stream::of_client(self.node, command),
             false => Stream::of_node(self.node, command),
@@ -67,7 +63,7 @@ impl Target for InProcess<'_> {
         let piece = self.stream.as_mut().map(Stream::next_piece);
         if let Some(Piece::Answer(_)) = piece {
             // Its view keeps old values in memory.
-            self.stream = None;
+            self.spared = self.stream.take().map_or(0, |stream| stream.spared());
         }
         piece.ok_or_else(|| Failure::failed("the answer has ended"))
     }

@@ -124,6 +124,7 @@ fn undo(undone: &Value) -> String {
         ("writtenSince", "left alone, being written since", 100),
         ("expired", "left out, since the TTL is over", 3),
         ("leased", "left alone, being a lock or part of a lease", 3),
+        // Only a node of 0.1.7 has this list.
         ("createdSince", "left deleted, being created after that revision (with UNTIL, they come back)", 100),
         ("deletedBefore", &earlier, 100),
     ];
@@ -159,10 +160,8 @@ fn status(status: &Value) -> String {
         status["lastApplied"],
         memory(status).unwrap_or_default()
     );
-    let notes: String = std::iter::once(facts)
-        .chain(secrets(status))
-        .map(|line| text::one_line(&line) + "\n")
-        .collect();
+    let notes: String =
+        std::iter::once(facts).chain(secrets(status)).map(|line| text::one_line(&line) + "\n").collect();
     format!("{}\n\n{}\n{notes}", text::one_line(&cell(verdict)), members(&status["members"], status))
 }
 

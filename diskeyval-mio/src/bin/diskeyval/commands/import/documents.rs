@@ -38,7 +38,7 @@ impl Entry for OfEtcd {
     fn into_items(self) -> Option<Vec<Item>> {
         let (key, value) = (BASE64_STANDARD.decode(self.key).ok()?, BASE64_STANDARD.decode(self.value).ok()?);
         Some(vec![match self.lease.filter(|lease| *lease != 0) {
-            Some(_) => Item::LeftOut(key, "it has a lease, whose TTL the file lacks".into()),
+            Some(_) => Item::Spared(key, "it has a lease"),
             None => Item::Pair(Pair { key, value, seconds: None }),
         }])
     }
@@ -61,16 +61,15 @@ impl Entry for OfConsul {
     fn into_items(self) -> Option<Vec<Item>> {
         let OfConsul { key, flags, value } = self;
         if CONSUL_LOCKS.contains(&flags) {
-            return Some(vec![Item::LeftOut(key.into(), "it is a lock".into())]);
+            return Some(vec![Item::Spared(key.into(), "it is a lock")]);
         }
-        let warning =
-            (flags != 0).then(|| Item::Warning(format!("{key} is imported without its flags ({flags})")));
+        let loss = (flags != 0).then(|| Item::Loss(format!("{key:.200} loses its flags ({flags})")));
         let pair = Pair {
             key: key.into(),
             value: BASE64_STANDARD.decode(value.unwrap_or_default()).ok()?,
             seconds: None,
         };
-        Some(warning.into_iter().chain([Item::Pair(pair)]).collect())
+        Some(loss.into_iter().chain([Item::Pair(pair)]).collect())
     }
 }
 
@@ -116,9 +115,9 @@ impl<'de, E: Entry> Visitor<'de> for &mut Entries<'_, E> {
         while let Some(name) = fields.next_key::<String>()? {
             match &name[..] {
                 "kvs" => fields.next_value_seed(&mut *self)?,
-                "more" if fields.next_value()? => {
-                    self.pass(Item::Warning("etcd has more keys than this file: leave out --limit".into()))?
-                }
+                "more" if fields.next_value()? => self.pass(Item::Loss(
+                    "etcd has more keys than this file, which was made with a limit".into(),
+                ))?,
                 "more" => {}
                 _ => _ = fields.next_value::<IgnoredAny>()?,
             }

@@ -1,12 +1,12 @@
 //! Reads an export: a line of JSON for each key.
 //!
 //! In format 1, a text with `\x` has the escapes of `get`, which other programs do not know. Format 2 has no such text, but
-//! `keyHex` and `valueHex`.
+//! `keyHex` and `valueHex`. No line shows its format, so the user has to say what such a text means.
 
 use std::io::BufRead;
 
 use diskeyval_host::command::line::{Line, read_line};
-use diskeyval_host::command::{from_hex, text};
+use diskeyval_host::command::{ImportFlags, from_hex, text};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
@@ -19,8 +19,6 @@ use crate::exit::Failure;
 const LONGEST: usize = 100 << 20;
 
 pub(super) const FORM: &str = r#"a line is {"key": "K", "value": "V"}, with "seconds" if the key expires"#;
-
-const LITERAL: &str = "with --literal, texts are taken as they are";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -39,10 +37,9 @@ struct Fields {
 pub(super) fn read(
     mut input: impl BufRead,
     name: &str,
-    is_literal: bool,
+    flags: ImportFlags,
     sink: Sink<'_>,
 ) -> Result<(), Failure> {
-    let mut has_warned = false;
     for number in 1_u64.. {
         let wrong = |why| Failure::input(format!("{name}, line {number}: {why}; {FORM}"));
         let line = match read_line(&mut input, LONGEST).map_err(|error| unreadable(name, &error))? {
@@ -50,32 +47,27 @@ pub(super) fn read(
             Line::TooLong => return Err(wrong(format!("it is longer than {LONGEST} bytes"))),
             Line::Whole(line) => line,
         };
-        let (pair, is_unescaped) = match line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&line).trim_ascii() {
-            [] | [b'#', ..] => continue,
-            line => parse(line, is_literal).map_err(wrong)?,
-        };
-        if is_unescaped && !std::mem::replace(&mut has_warned, true) {
-            sink(Item::Warning(format!(
-                r"{name}, from line {number} on: in texts with \x, escapes are replaced, which is right for exports of 0.1.3; {LITERAL}"
-            )))?;
+        match line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&line).trim_ascii() {
+            [] | [b'#', ..] => {}
+            line => sink(Item::Pair(parse(line, flags).map_err(wrong)?))?,
         }
-        sink(Item::Pair(pair))?;
     }
     Ok(())
 }
 
-/// Returns the pair, and whether unescaping has changed it.
-fn parse(line: &[u8], is_literal: bool) -> Result<(Pair, bool), String> {
+fn parse(line: &[u8], flags: ImportFlags) -> Result<Pair, String> {
     let fields: Fields = serde_json::from_slice(line).map_err(|error| super::documents::describe(&error))?;
-    let mut is_unescaped = false;
-    let mut bytes = |name: &str, given: Option<Value>, hex: Option<Value>| match (given, hex) {
-        (Some(Value::String(given)), None) if is_literal => Ok(given.into_bytes()),
-        (Some(Value::String(given)), None) => {
-            let bytes = text::named(&given)
-                .ok_or_else(|| format!(r"`{name}` has a `\` that is no escape ({LITERAL})"))?;
-            is_unescaped |= bytes != given.as_bytes();
-            Ok(bytes)
+    let bytes = |name: &str, given: Option<Value>, hex: Option<Value>| match (given, hex) {
+        (Some(Value::String(given)), None) if flags.is_literal || !text::has_escape(&given) => {
+            Ok(given.into_bytes())
         }
+        (Some(Value::String(given)), None) if flags.is_escaped => text::unescape(&given).ok_or_else(|| {
+            format!(r"`{name}` has a `\` that is no escape: --literal takes texts as they are")
+        }),
+        (Some(Value::String(_)), None) => Err(format!(
+            "`{name}` has `\\x`, which may be text or an escape: add --literal to keep the text, or --escaped for an export of \
+             format 1, and for lines of `scan` or `watch`"
+        )),
         (None, Some(hex)) => hex
             .as_str()
             .and_then(|hex| from_hex(hex.as_bytes()))
@@ -88,5 +80,5 @@ fn parse(line: &[u8], is_literal: bool) -> Result<(Pair, bool), String> {
     let seconds = |given: Value| {
         given.as_f64().filter(|seconds| *seconds >= 0.01).ok_or("`seconds` is a number from 0.01 on")
     };
-    Ok((Pair { key, value, seconds: fields.seconds.map(seconds).transpose()? }, is_unescaped))
+    Ok(Pair { key, value, seconds: fields.seconds.map(seconds).transpose()? })
 }

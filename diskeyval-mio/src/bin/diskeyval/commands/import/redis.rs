@@ -58,34 +58,76 @@ impl Server {
         })
     }
 
-    pub(super) fn copy(&self, sink: Sink<'_>) -> Result<(), Failure> {
+    /// Passes on what a copy would lose. It reads no value.
+    pub(super) fn check(&self, may_be_stale: bool, sink: Sink<'_>) -> Result<(), Failure> {
+        let (mut redis, info) = self.begin(may_be_stale, sink)?;
+        self.databases(&info).into_iter().try_for_each(|database| {
+            redis.for_each_page(database, |redis, names| redis.supported(database, names, sink).map(drop))
+        })
+    }
+
+    /// Connects, and passes on what the server's description shows to be lost. Returns that description, too.
+    fn begin(&self, may_be_stale: bool, sink: Sink<'_>) -> Result<(Connection<'_>, String), Failure> {
         let mut redis = Connection::open(&self.address)?;
         if !self.login.is_empty() {
             redis.ask(
                 &[&b"AUTH"[..]].into_iter().chain(self.login.iter().map(Vec::as_slice)).collect::<Vec<_>>(),
             )?;
         }
+        let info = self.describe(&mut redis, may_be_stale)?;
+        if info.contains("cluster_enabled:1") {
+            sink(Item::Loss(
+                "this Redis is one shard of a cluster, so import from each of its masters".into(),
+            ))?;
+        }
+        for (database, counts) in
+            keyspace(&info).filter(|(number, _)| self.database.is_none_or(|only| only == *number))
+        {
+            // Redis and Valkey have each their own name for that.
+            let has_ttls = |(name, count): (&str, &str)| {
+                ["subexpiry", "keys_with_volatile_items"].contains(&name) && count != "0"
+            };
+            if counts.split(',').filter_map(|count| count.split_once('=')).any(has_ttls) {
+                sink(Item::Loss(format!("fields of hashes lose their TTLs (database {database})")))?;
+            }
+        }
+        Ok((redis, info))
+    }
+
+    /// Returns the answer to `INFO`, unless it shows a stale replica.
+    fn describe(&self, redis: &mut Connection<'_>, may_be_stale: bool) -> Result<String, Failure> {
         let info = match redis.ask(&[b"INFO"]) {
             // A user that may only read keys has to name the database.
             Err(_) if self.database.is_some() => String::new(),
             info => String::from_utf8_lossy(&info?.concat()).into_owned(),
         };
-        if info.contains("cluster_enabled:1") {
-            sink(Item::Warning(
-                "this Redis is one shard of a cluster: import from each of its masters".into(),
-            ))?;
+        if info.contains("master_link_status:down") && !may_be_stale {
+            return Err(Failure::not_accepted(format!(
+                "Redis at {} is a replica without a link to its master, so its keys may be old or missing: name the master, or add \
+                 --stale if that is lost",
+                self.address
+            )));
         }
-        let used: Vec<u64> = info
-            .lines()
-            .filter_map(|line| line.strip_prefix("db")?.split_once(":keys=")?.0.parse().ok())
-            .collect();
+        Ok(info)
+    }
+
+    fn databases(&self, info: &str) -> Vec<u64> {
+        self.database.map_or_else(|| keyspace(info).map(|(number, _)| number).collect(), |only| vec![only])
+    }
+
+    pub(super) fn copy(&self, may_be_stale: bool, sink: Sink<'_>) -> Result<(), Failure> {
+        let (mut redis, info) = self.begin(may_be_stale, sink)?;
         let mut is_empty = true;
-        for database in self.database.map_or_else(|| used.clone(), |only| vec![only]) {
-            redis.copy_database(database, &mut |item| {
-                is_empty = false;
-                sink(item)
-            })?;
+        let mut pass = |item| {
+            is_empty = false;
+            sink(item)
+        };
+        for database in self.databases(&info) {
+            redis.for_each_page(database, |redis, names| redis.copy_keys(database, names, &mut pass))?;
         }
+        // The link may have failed meanwhile.
+        self.describe(&mut redis, may_be_stale)?;
+        let used: Vec<u64> = keyspace(&info).map(|(number, _)| number).collect();
         let why = match self.database {
             _ if !is_empty => return Ok(()),
             _ if info.contains("_mode:sentinel") => "is a sentinel: name its master".into(),
@@ -102,6 +144,12 @@ impl Server {
         };
         Err(Failure::input(format!("nothing was imported, since Redis at {} {why}", self.address)))
     }
+}
+
+/// Returns each database that has keys, with its counts.
+fn keyspace(info: &str) -> impl Iterator<Item = (u64, &str)> {
+    let lines = info.lines().filter_map(|line| line.strip_prefix("db")?.split_once(":keys="));
+    lines.filter_map(|(number, counts)| Some((number.parse().ok()?, counts)))
 }
 
 /// Replaces each `%NN`.
@@ -154,11 +202,23 @@ pub(super) fn read_reply(input: &mut impl BufRead) -> io::Result<Reply> {
     Ok(if bytes <= 2 * LARGEST_VALUE { Reply::Words(words) } else { Reply::TooLarge })
 }
 
+/// A key that can be copied.
+struct Supported<'n> {
+    name: &'n Bytes,
+    /// Its name in this store.
+    key: Vec<u8>,
+    is_hash: bool,
+}
+
 struct Connection<'a> {
     address: &'a Address,
     stream: BufReader<TcpStream>,
     /// The commands that are sent before the next reply is read.
     queued: Vec<u8>,
+}
+
+fn unsupported(database: u64, name: &[u8], why: &str) -> Item {
+    Item::Unsupported(name.to_vec(), format!("{why} (database {database})"))
 }
 
 fn failure(address: &Address, why: &str) -> Failure {
@@ -214,7 +274,12 @@ impl Connection<'_> {
         self.words()
     }
 
-    fn copy_database(&mut self, database: u64, sink: Sink<'_>) -> Result<(), Failure> {
+    /// Passes on the names in a database, page by page.
+    fn for_each_page(
+        &mut self,
+        database: u64,
+        mut each: impl FnMut(&mut Self, &[Bytes]) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
         // A connection begins in the first one, and not every server has `SELECT`.
         if database > 0 {
             self.ask(&[b"SELECT", database.to_string().as_bytes()])?;
@@ -222,32 +287,44 @@ impl Connection<'_> {
         let mut cursor = Some(Bytes::from("0"));
         while let Some(at) = cursor {
             let page = self.ask(&[b"SCAN", &at, b"COUNT", PAGE])?;
-            self.copy_keys(database, page.get(1..).unwrap_or_default(), sink)?;
+            each(self, page.get(1..).unwrap_or_default())?;
             cursor = page.into_iter().next().filter(|next| next != "0");
         }
         Ok(())
     }
 
-    fn copy_keys(&mut self, database: u64, names: &[Bytes], sink: Sink<'_>) -> Result<(), Failure> {
-        let left_out =
-            |name: &Bytes, why: &str| Item::LeftOut(name.to_vec(), format!("{why} (database {database})"));
+    /// Returns the names that can be copied, and passes on the others.
+    fn supported<'n>(
+        &mut self,
+        database: u64,
+        names: &'n [Bytes],
+        sink: Sink<'_>,
+    ) -> Result<Vec<Supported<'n>>, Failure> {
         names.iter().for_each(|name| self.queue(&[b"TYPE", name]));
         let types: Vec<Vec<u8>> =
             names.iter().map(|_| Ok(self.words()?.concat())).collect::<Result<_, Failure>>()?;
-        let mut asked = Vec::new();
+        let mut supported = Vec::new();
         for (name, kind) in names.iter().zip(&types) {
             match (&kind[..], redis_keys::key(database, name)) {
                 (b"none", _) => {}
-                (_, Err(why)) => sink(left_out(name, why))?,
+                (_, Err(why)) => sink(unsupported(database, name, why))?,
                 (b"string" | b"hash", Ok(key)) => {
-                    self.queue(&[if kind == b"hash" { b"HGETALL" } else { b"GET" }, name]);
-                    self.queue(&[b"PTTL", name]);
-                    asked.push((name, key.to_vec(), kind == b"hash"));
+                    supported.push(Supported { name, key: key.to_vec(), is_hash: kind == b"hash" })
                 }
-                _ => sink(left_out(name, &format!("it is a {}", kind.escape_ascii())))?,
+                _ => sink(unsupported(database, name, &format!("it is a {}", kind.escape_ascii())))?,
             }
         }
-        for (name, key, is_hash) in asked {
+        Ok(supported)
+    }
+
+    fn copy_keys(&mut self, database: u64, names: &[Bytes], sink: Sink<'_>) -> Result<(), Failure> {
+        let left_out = |name: &Bytes, why: &str| unsupported(database, name, why);
+        let asked = self.supported(database, names, sink)?;
+        for Supported { name, is_hash, .. } in &asked {
+            self.queue(&[if *is_hash { b"HGETALL" } else { b"GET" }, name]);
+            self.queue(&[b"PTTL", name]);
+        }
+        for Supported { name, key, is_hash } in asked {
             let (value, ttl) = (self.reply()?, self.words()?.concat());
             let ttl: f64 = String::from_utf8_lossy(&ttl)
                 .parse()

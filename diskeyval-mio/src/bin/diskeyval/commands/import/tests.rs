@@ -4,17 +4,19 @@ use super::redis::{Reply, read_reply};
 use super::*;
 
 /// Returns each item as a short text, or the error.
-fn items(file: impl Into<Vec<u8>>, is_literal: bool) -> Result<Vec<String>, String> {
+fn items(file: impl Into<Vec<u8>>, flags: ImportFlags) -> Result<Vec<String>, String> {
     let mut items = Vec::new();
     let mut note = |item| {
         items.push(match item {
             Item::Pair(Pair { key, value, .. }) => format!("{}={}", key.escape_ascii(), value.escape_ascii()),
-            Item::LeftOut(key, _) | Item::TooLarge(key) => format!("not {}", key.escape_ascii()),
-            Item::Warning(_) => "warning".into(),
+            Item::Spared(key, _) | Item::Unsupported(key, _) | Item::TooLarge(key) => {
+                format!("not {}", key.escape_ascii())
+            }
+            Item::Loss(_) => "loss".into(),
         });
         Ok(())
     };
-    read(Box::new(Cursor::new(file.into())), "file", is_literal, &mut note)
+    read(Box::new(Cursor::new(file.into())), "file", flags, &mut note)
         .map_err(|failure| format!("{failure:?}"))?;
     Ok(items)
 }
@@ -26,25 +28,25 @@ const CONSUL: &str = "[\n\t{\"key\": \"a/\", \"flags\": 0, \"value\": \"\"},\n\t
 
 #[test]
 fn files_of_etcd_and_consul_are_read_as_shells_save_them() {
-    for (file, expected) in [
-        (ETCD, [r"a=\xff\x00", "b=", "not c", "warning"]),
-        (CONSUL, ["a/=", "warning", "a/b=1", "not a/.lock"]),
-    ] {
+    for (file, expected) in
+        [(ETCD, [r"a=\xff\x00", "b=", "not c", "loss"]), (CONSUL, ["a/=", "loss", "a/b=1", "not a/.lock"])]
+    {
         let marked = format!("\u{feff}{}", file.replace('\n', "\r\n"));
         for bytes in
             [file.into(), marked.encode_utf16().flat_map(u16::to_le_bytes).collect(), marked.into_bytes()]
         {
-            assert_eq!(items(bytes, false).expect(file), expected);
+            assert_eq!(items(bytes, ImportFlags::default()).expect(file), expected);
         }
-        assert!((10..file.len() - 1).all(|cut| items(&file[..cut], false).is_err()));
+        assert!((10..file.len() - 1).all(|cut| items(&file[..cut], ImportFlags::default()).is_err()));
     }
 }
 
 #[test]
-fn unescaping_warns_once_and_can_be_turned_off() {
-    let file = concat!(r#"{"key":"a","value":"\\x41"}"#, "\n").repeat(2);
-    assert_eq!(items(&file[..], false).expect("valid"), ["warning", "a=A", "a=A"]);
-    assert_eq!(items(file, true).expect("valid"), [r"a=\\x41"; 2]);
+fn only_a_flag_gives_a_meaning_to_an_escape() {
+    let (file, none) = (r#"{"key":"a\\n","value":"\\x41\\n"}"#, ImportFlags::default());
+    assert!(items(file, none).is_err_and(|why| why.contains("--literal") && why.contains("--escaped")));
+    assert_eq!(items(file, ImportFlags { is_escaped: true, ..none }).expect("valid"), [r"a\\n=A\n"]);
+    assert_eq!(items(file, ImportFlags { is_literal: true, ..none }).expect("valid"), [r"a\\n=\\x41\\n"]);
 }
 
 #[test]
@@ -56,10 +58,12 @@ fn an_error_names_the_field_or_the_format_and_no_value() {
         (br#""hidden""#, "invalid type"),
         (br#"[{"key":"a","value":"hidden"}]"#, "missing field `flags`"),
         (br#"{"kvs":[{"key":"hidden"}]}"#, "no base64"),
+        (b"REDIS0011\xfe", "redis://"),
+        (b"VALKEY080\xfe", "redis://"),
         (b"dkv-snap\x01\0", "backup export"),
         (b"\x1f\x8b\x08\0", "gunzip"),
     ] {
-        let error = items(file, false).expect_err(said);
+        let error = items(file, ImportFlags::default()).expect_err(said);
         assert!(error.contains(said) && !error.contains("hidden"), "{error}");
     }
 }

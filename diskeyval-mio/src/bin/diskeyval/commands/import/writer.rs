@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use diskeyval_host::command::{Call, Retries, text, to_hex};
+use diskeyval_host::command::{Call, ImportFlags, Retries, text, to_hex};
 use diskeyval_host::is_lock_key;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use super::losses::left_out;
 use super::{Between, Item, Pair, Sink};
 use crate::commands::Target;
 use crate::commands::files::LARGEST_VALUE;
@@ -37,6 +38,9 @@ pub(super) struct Writer<'t> {
     revision: u64,
     left_out: u64,
     too_large: u64,
+    /// The losses that no check has foreseen, and that the user has not accepted.
+    lost: u64,
+    may_be_partial: bool,
     /// The answer that has ended the import.
     refusal: Option<String>,
     progress: Option<Progress>,
@@ -47,6 +51,7 @@ impl<'t> Writer<'t> {
         target: &'t mut dyn Target,
         total: Option<u64>,
         between: Option<Between>,
+        flags: ImportFlags,
     ) -> Writer<'t> {
         let (written, of_all) =
             (Counter::default(), total.map(|total| format!(" of {total}")).unwrap_or_default());
@@ -64,6 +69,8 @@ impl<'t> Writer<'t> {
             revision: 0,
             left_out: 0,
             too_large: 0,
+            lost: 0,
+            may_be_partial: flags.may_be_partial,
             refusal: None,
             progress,
         }
@@ -79,7 +86,7 @@ impl<'t> Writer<'t> {
         let written = self.written.get();
         let are_written = format!("{} written", count(written, "key is", "keys are"));
         if self.left_out > 0 {
-            log::warning(&format!("{} left out", count(self.left_out, "key is", "keys are")));
+            log::notice(&format!("{} left out", count(self.left_out, "key is", "keys are")));
         }
         if let Some(between) = &self.between {
             between.report_passed_over();
@@ -96,6 +103,10 @@ impl<'t> Writer<'t> {
             (None, Ok(())) if self.too_large > 0 => Ok(format!(
                 "unknown: {are_written}, and {} too large: store such values elsewhere, or raise `maxValue`",
                 count(self.too_large, "is", "are")
+            )),
+            (None, Ok(())) if self.lost > 0 => Ok(format!(
+                "{}: {are_written}, and the import is incomplete, as stderr shows: --partial accepts that",
+                if written == 0 { "refused" } else { "unknown" }
             )),
             (None, Ok(())) => Ok(match self.between.filter(|between| between.is_dry_run) {
                 Some(between) => format!("count {}", between.listed),
@@ -116,12 +127,19 @@ impl<'t> Writer<'t> {
                 self.bytes += pair.key.len() + pair.value.len();
                 self.batch.push(pair);
             }
-            Item::LeftOut(key, why) => self.leave_out(&key, &why),
+            Item::Spared(key, why) => self.leave_out(&key, why),
+            Item::Unsupported(key, why) => {
+                self.lost += u64::from(!self.may_be_partial);
+                self.leave_out(&key, &why);
+            }
             Item::TooLarge(key) => {
                 self.too_large += 1;
                 self.leave_out(&key, "it is too large");
             }
-            Item::Warning(warning) => log::warning(&warning),
+            Item::Loss(loss) => {
+                self.lost += u64::from(!self.may_be_partial);
+                log::notice(&loss);
+            }
         }
         // A check doubles the operations for a key.
         let most = if self.between.is_some() { BATCH_KEYS / 2 } else { BATCH_KEYS };
@@ -130,7 +148,7 @@ impl<'t> Writer<'t> {
 
     fn leave_out(&mut self, key: &[u8], why: &str) {
         self.left_out += 1;
-        log::notice(&format!("left out {:.200}: {why}", text::escape(&key[..key.len().min(800)])));
+        log::notice(&left_out(key, why));
     }
 
     fn flush(&mut self) -> Result<(), Failure> {
@@ -204,12 +222,13 @@ pub(super) fn ask<A: DeserializeOwned>(
 }
 
 pub(super) fn operation(Pair { key, value, seconds }: &Pair) -> Value {
-    let mut operation =
-        json!({"set": text::name(key), "value": (value.len() <= 1 << 20).then(|| text::name(value))});
     // A node takes lines of twice the largest value, and escapes can take more.
-    if operation["value"].is_null() || operation["value"].to_string().len() > 2 * value.len() + 2 {
-        operation = json!({"set": text::name(key), "hex": to_hex(value)});
-    }
+    let plain = str::from_utf8(value).ok().filter(|plain| plain.len() <= 1 << 20 && !text::has_escape(plain));
+    let mut operation =
+        match plain.map(Value::from).filter(|plain| plain.to_string().len() <= 2 * value.len() + 2) {
+            Some(plain) => json!({"set": text::name(key), "value": plain}),
+            None => json!({"set": text::name(key), "hex": to_hex(value)}),
+        };
     match *seconds {
         Some(seconds @ ..=TEN_YEARS) => operation["seconds"] = seconds.into(),
         Some(seconds) => {
