@@ -145,6 +145,10 @@ mod tests {
             verdict(&status),
             "degraded: node-2 lacks 1200 entries; node-1 leads in term 7, and the cluster tolerates no failure"
         );
+        status.members[1].lag = Some(1_956_884_132_390_600);
+        assert!(
+            verdict(&status).starts_with("degraded: node-2 has not copied the data of the cluster yet; ")
+        );
         status.members[1].linked = false;
         assert!(
             verdict(&status).starts_with("degraded: node-1 receives nothing from node-2"),

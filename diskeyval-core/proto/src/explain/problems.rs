@@ -11,7 +11,7 @@ use super::scene::{self, Scene, has_links, serves};
 use super::words::and;
 use super::{Explanation, Finding, explain, quota};
 use crate::small::SmallSort;
-use crate::types::{Hosts, MemberStatus, NodeId, Part, RoleName, SlowDisks, Standing, Status};
+use crate::types::{Hosts, MemberStatus, NodeId, Part, RoleName, SlowDisks, Standing, Status, is_successor};
 
 /// Something that an operator should look into.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -226,7 +226,12 @@ fn of_learner(status: &Status, member: &MemberStatus) -> Option<Problem> {
 fn lag(member: &MemberStatus) -> Option<Problem> {
     let (node, lag) = (&member.node_id, member.lag.filter(|lag| member.linked && *lag > 0)?);
     let entries = if lag == 1 { "entry" } else { "entries" };
-    Some(Problem::new(ProblemKind::MemberLags, node, format!("{node} lacks {lag} {entries}")))
+    // Revisions jump at a restore, so that difference counts no entries.
+    let text = match is_successor(lag, 0) {
+        true => format!("{node} has not copied the data of the cluster yet"),
+        false => format!("{node} lacks {lag} {entries}"),
+    };
+    Some(Problem::new(ProblemKind::MemberLags, node, text))
 }
 
 /// Says which voters have to start, if this node reaches no majority. Recovery loses data, so it comes last.

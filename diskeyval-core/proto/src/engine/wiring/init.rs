@@ -28,8 +28,9 @@ const MAX_CALLS: usize = 16;
 const JOINS: &str = "this node is set to `join` (--no-founding, --join or DISKEYVAL_JOIN), and so waits for an existing cluster. For a \
     new one, remove that option from all nodes, and restart them. Only a rollback to 0.1 still needs --no-founding";
 
-const EXISTS: &str = "there is a cluster already, and a backup needs nodes without data. To add its keys to this cluster, use \
-    `diskeyval backup export` and `import`";
+const EXISTS: &str = "there is a cluster already, and a backup needs nodes without data. If that cluster serves, add the keys with \
+    `diskeyval backup export` and `import`. If its majority is lost for good, use `recover` at a survivor, or stop all replicas, move \
+    their directories away, and repeat this";
 
 const FIXED_MEMBERS: &str = "only replicas with discovery start from a backup in this way. For fixed members, create the directory of \
     one with `diskeyval restore`";
