@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use diskeyval_core::record::FlightRecording;
 use diskeyval_core::{BackupStream, Config, Error, Fault, NodeId, Peer, Read, StorageFault};
-use diskeyval_host::command::Operate;
 use diskeyval_host::{Backlog, NodeState, Notice, StartError, TooManyWatchers, bind, wait};
 
 use crate::events::Events;
@@ -210,7 +209,7 @@ impl Node {
 
     /// Returns the peers from the configuration of this node. For the present members, use [`members`](Node::members).
     pub fn peers(&self) -> Vec<Peer> {
-        Operate::peers(&self.handle)
+        self.handle.peers()
     }
 
     /// Returns `true` if this node is the Raft leader, as far as it knows. Does not wait.

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use diskeyval_core::{Error, Fault, NodeId, Peer, StorageFault};
 use diskeyval_host::NodeState;
-use diskeyval_host::command::Operate;
 
 use crate::store::Node;
 
@@ -36,7 +35,7 @@ impl Node {
 
     /// Returns the peers from the configuration of this node. For the present members, use [`members`](Node::members).
     pub fn peers(&self) -> Vec<Peer> {
-        Operate::peers(&self.handle)
+        self.handle.peers()
     }
 
     /// Returns `true` if this node is the Raft leader, as far as it knows. Does not wait.

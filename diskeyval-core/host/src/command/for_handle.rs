@@ -16,6 +16,11 @@ use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, wait};
 use crate::net::renewal::RenewalError;
 
 impl Handle {
+    /// Returns the peers from the configuration of this node. For the present members, use [`members`](Handle::members).
+    pub fn peers(&self) -> Vec<Peer> {
+        self.link().about.peers.clone()
+    }
+
     /// Returns this handle, or an error if it belongs to a client.
     fn require_node(&self) -> Result<&Handle, Error> {
         if self.is_client() { Err(not_for_clients()) } else { Ok(self) }
@@ -104,7 +109,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn peers(&self) -> Vec<Peer> {
-        self.as_ref().link().about.peers.clone()
+        self.as_ref().peers()
     }
 
     fn members(&self) -> Result<Vec<MemberStatus>, Error> {
