@@ -24,7 +24,7 @@ use crate::kv::CLIENT_WINDOW;
 use crate::mutants::mutate;
 use crate::prng::{Prng, Seed};
 use crate::requests::{FOR_LEASES, PendingRequests};
-use crate::transport::client_wire::{CLIENT_VERSIONS, INSTANCES, PROCESSES};
+use crate::transport::client_wire::CLIENT_VERSIONS;
 use crate::transport::{ClientMessage, ClientQuestion};
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
@@ -55,8 +55,6 @@ const _: () = assert!((4 * MOST_WRITES + FOR_LEASES) as u64 <= CLIENT_WINDOW);
 #[derive(Clone, Debug, Hash)]
 pub struct ClientEngine {
     key: ClientKey,
-    /// Its key names an instance. A node of an earlier release does not know what that means.
-    is_instance: bool,
     /// What operators know its process by.
     process: Option<String>,
     /// Writes and leases.
@@ -83,7 +81,6 @@ impl ClientEngine {
         };
         ClientEngine {
             key,
-            is_instance: settings.instance.is_some(),
             process: settings.process,
             requests: PendingRequests::with(limits(), PAUSE, settings.name),
             questions: Questions::new(key, settings.timeout),
@@ -213,11 +210,6 @@ impl ClientEngine {
         let is_up = self.uplink.is_up(conn);
         match message {
             ClientMessage::Welcome { version, cluster, members } if !is_up => {
-                if self.is_instance && version < INSTANCES {
-                    // Another member may run a later release.
-                    self.uplink.nodes.learn(members);
-                    return Err(CloseReason::NoInstances);
-                }
                 let welcome = Welcome { version, cluster, members };
                 match self.cluster {
                     Some(ours) if ours != cluster => self.ask_for_revision(conn, welcome),
@@ -249,7 +241,7 @@ impl ClientEngine {
     fn enter(&mut self, conn: ConnId, Welcome { version, cluster, members }: Welcome) {
         (self.cluster, self.refused) = (Some(cluster), None);
         self.uplink.connected(conn, members, &mut self.requests);
-        if self.process.is_some() && version >= PROCESSES {
+        if self.process.is_some() {
             let described = Description { host_name: self.process.clone(), ..Description::default() };
             self.uplink.send(ClientMessage::Describe(described.into()));
         }

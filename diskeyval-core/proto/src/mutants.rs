@@ -180,7 +180,6 @@ mutants! {
     TermEndsPromise, "term-ends-promise", "30", "A node that learns of a later term votes at once, though it had contact with a leader.";
     ReaderOutlivesLease, "reader-outlives-lease", "28", "A thread of the program reads by a lease that has ended since the last turn.";
     ReleasedDespitePromise, "released-despite-promise", "30", "A follower votes at once when the link to its leader breaks, though a lease may rely on it.";
-    OldLeaderIsDeclared, "old-leader-is-declared", "30", "A leader of an earlier release counts as using no lease reads.";
     NeverReleased, "never-released", "F1", "A follower waits for its election timer although its leader has crashed.";
     PauseOutlivesElection, "pause-outlives-election", "F1", "A write that a new leader has rejected waits for a whole heartbeat.";
     AnyAnswerToAnyQuestion, "any-answer-to-any-question", "57", "Waiting reads accept any read index from any node.";
@@ -344,7 +343,6 @@ mutants! {
     SilenceShrinks, "silence-shrinks", "A5", "A silent voter is removed without a successor.";
     PromotesCopy, "promotes-copy", "A4", "An id that two processes have is admitted and promoted.";
     EndsWithoutHandover, "ends-without-handover", "A2", "A replica stops without handing its role over.";
-    AdmitsAtLevelOne, "admits-at-level-one", "A2", "A new cluster with discovery admits replicas before it takes locks.";
     ReadyBeforeRepair, "ready-before-repair", "A2", "A new learner is ready although a voter is missing.";
     EarlyRemoval, "early-removal", "A2", "A temporary voter that ends is removed at once, without a successor.";
     LastHolderGivesUp, "last-holder-gives-up", "A6", "A temporary voter takes its data away while a successor is linked.";

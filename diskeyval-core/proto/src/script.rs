@@ -170,6 +170,15 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         // Delays the messages from one node to another until `release` or a cut.
         ["hold", from, to] => world.hold(from, to, true),
         ["release", from, to] => world.hold(from, to, false),
+        // Refuses an attempt of a write in the name of a leader, as one of the release before can.
+        ["too-new", leader, node, seq, attempt] => {
+            world.refuse_as_too_new(
+                leader,
+                node,
+                seq.parse().expect("a number"),
+                attempt.parse().expect("a number"),
+            );
+        }
         ["advance", span] => world.advance(parse_span(span)),
         ["run"] => world.run(),
         // Starts all nodes, and freezes all but this one. The next two commands play its peers and its timer.

@@ -325,7 +325,7 @@ impl Transport {
             self.links.iter().filter(|(_, link)| is_old(link)).map(|(conn, _)| *conn).collect();
         for conn in old {
             let theirs = self.links.get(&conn).and_then(Link::partner).map_or(0, |partner| partner.version);
-            self.shut(conn, CloseReason::Version { theirs: (1, theirs) }, true);
+            self.shut(conn, CloseReason::Version { theirs: (VERSIONS.0, theirs) }, true);
         }
     }
 
@@ -522,9 +522,9 @@ impl Transport {
         let has_other_link = self.links.values().any(is_same);
         mutate!(has_other_link, GuestGoesWithNamesake => false);
         let Some(peer) = self.peers.get_mut(&link.who) else {
-            // A failed connection of a non-member is not reported, except if it belongs to another cluster:
-            // that is probably a wrong address.
-            if why.is_of_another_cluster() {
+            // A failed connection of a non-member is not reported, unless an operator has to act: another
+            // cluster is probably at a wrong address, and another version needs an upgrade.
+            if why.is_of_another_cluster() || matches!(why, CloseReason::Version { .. }) {
                 self.report_refusal(Identity::Node(link.who), why);
             }
             return;

@@ -24,12 +24,9 @@ impl<K> Store<K> {
     /// # }
     /// ```
     ///
-    /// The cluster takes batches once every member runs a version that knows them. From the first one on, older versions cannot
-    /// take part any more; [`Config::hold_level`](crate::Config::hold_level) keeps that way open.
-    ///
     /// # Errors
     /// As [`set`](crate::Node::set), and
-    /// - [`Refusal::NotYet`](crate::Refusal::NotYet): a member runs an older version, or is not reached. The error names it.
+    /// - [`Refusal::NotYet`](crate::Refusal::NotYet): during an upgrade, a leader of the release before takes no batches yet.
     /// - [`Refusal::BadBatch`](crate::Refusal::BadBatch): the operations make no sense, whatever the store contains.
     pub fn batch(&self, batch: impl Into<Batch>) -> Result<BatchResult, Error> {
         wait(self.handle.batch(batch))

@@ -18,7 +18,7 @@ use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Connection, NextPage, Page, Scan, View, scan_is_over};
 use crate::mutants::{Mutant, is, mutate};
 use crate::requests::PendingRequests;
-use crate::transport::client_wire::{LOOKUPS, MOST_LOOKED_UP, MOST_LOOKED_UP_BYTES, STATUS};
+use crate::transport::client_wire::{MOST_LOOKED_UP, MOST_LOOKED_UP_BYTES};
 use crate::transport::{ClientQuestion, ClientReply, Failure, PartOfScan};
 use crate::types::{
     ClientKey, ClusterId, Error, Instant, KeyRange, Lookup, Lookups, Position, Refusal, Ticket, Update,
@@ -155,19 +155,20 @@ impl What {
         }
     }
 
-    /// Returns a refusal if this version of the messages lacks the question.
+    /// Returns a refusal if this version of the messages lacks the question. Such a node would close the connection.
     fn refusal_in(&self, version: u16) -> Option<Refusal> {
-        match self {
-            What::Status if version < STATUS => {
-                let why =
-                    "the node is older than 0.1.3, and tells clients no status: use `diskeyval ctl`".into();
-                Some(Refusal::ByNode { why, is_temporary: false })
-            }
-            What::Keys(..) if version < LOOKUPS => {
-                Some(Refusal::NotYet { why: "the node reads one key at a time".into() })
-            }
-            _ => None,
-        }
+        let since = match self {
+            What::Get(..)
+            | What::Keys(..)
+            | What::Page(..)
+            | What::Count(_)
+            | What::View(_)
+            | What::Watch(_)
+            | What::Gap(..)
+            | What::Status => 7,
+        };
+        (version < since)
+            .then(|| Refusal::NotYet { why: "the node of this client runs an older version".into() })
     }
 
     /// Returns `true` if a node can answer at once.

@@ -19,8 +19,8 @@ use crate::io::{Origin, Read, Watched};
 use crate::kv::Scan;
 use crate::testkit::{Node, World};
 use crate::types::{
-    Batch, ClientAccess, ClientConfig, Command, Config, DialError, DialId, Error, Expect, KeyRange, Member,
-    NodeId, Op, OpResult, Outcome,
+    Batch, ClientAccess, ClientConfig, Command, Config, DialError, DialId, Error, Expect, KeyRange, NodeId,
+    Op, OpResult, Outcome,
 };
 
 /// Connections of the client have numbers from here on, at both ends.

@@ -102,8 +102,8 @@ fn is_temporary(node: Facts<'_>) -> bool {
     node.transport.discovery().is_some_and(|replicas| replicas.placement.is_temporary)
 }
 
-/// Returns the profile of a replica whose introduction is `age` old. A replica of an earlier release reports
-/// no placement, and counts as temporary if this node is.
+/// Returns the profile of a replica whose introduction is `age` old. The placement is a message of its own.
+/// Until it arrives, the replica counts as temporary if this node is.
 fn profile(node: Facts<'_>, introduction: &Introduction, age: Duration) -> Profile {
     let placement = introduction.placement.as_ref();
     Profile {

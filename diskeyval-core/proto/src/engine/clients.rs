@@ -411,9 +411,7 @@ impl Clients {
                     return;
                 }
                 let message = match (result, value) {
-                    (Err(Error::Refused(Refusal::OutOfMemory { used, quota, member })), _)
-                        if server.transport.clients.knows_quotas(conn) =>
-                    {
+                    (Err(Error::Refused(Refusal::OutOfMemory { used, quota, member })), _) => {
                         ClientMessage::OutOfMemory { seq, attempt, used, quota, member }
                     }
                     (Ok(result), Some(value)) if server.transport.clients.takes_values(conn) => {
@@ -486,7 +484,7 @@ impl Clients {
                 if server.transport.clients.is_observer(conn) {
                     status.activity.handovers.clear();
                 }
-                ClientReply::of_status(*status, server.transport.clients.version_of(conn))
+                ClientReply::of_status(*status)
             }
             _ => return Err(Failure::Unknown),
         })

@@ -47,8 +47,6 @@ pub(super) struct EngineSettings {
     pub(super) storage: StorageKind,
     /// This node joins an existing cluster and never bootstraps one.
     pub(super) joins: bool,
-    /// While this node leads, the log gets no entries of a higher level.
-    pub(super) holds_level: bool,
 }
 
 impl EngineSettings {
@@ -60,7 +58,6 @@ impl EngineSettings {
             heartbeat: settings.heartbeat,
             storage: settings.storage,
             joins: settings.joins,
-            holds_level: settings.hold_level,
         }
     }
 }

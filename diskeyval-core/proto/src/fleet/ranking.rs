@@ -67,8 +67,6 @@ pub(crate) struct Observed {
     pub(crate) keeps_vote: bool,
     /// It has waited for too long, or will soon be killed (`handover.rs`).
     pub(crate) is_overdue: bool,
-    /// It runs an earlier release, which would lose its leases with its membership. So it is not removed to make room.
-    pub(crate) must_stay_member: bool,
     /// It has never joined, and no probe finds it. A replica may end between its last probe and its admission.
     pub(crate) is_absent: bool,
     /// Its priority as a leader; higher is preferred.
@@ -411,7 +409,7 @@ impl Roles {
             mutate!(is_absent, AbsentLearnerStays => false);
             is_absent
         };
-        let worst = self.learners().filter(|learner| !learner.must_stay_member).max_by_key(|learner| {
+        let worst = self.learners().max_by_key(|learner| {
             let rank = self.rank(&learner.profile, self.members.iter());
             (is_absent(learner), learner.health > Health::Near, rank, Candidate::learner(learner).tie_break())
         })?;

@@ -66,7 +66,7 @@ impl Probe {
 pub(crate) struct Introduction {
     pub(crate) zone: Option<String>,
     pub(crate) uptime: u64,
-    /// It follows in a frame of its own, since protocol version 6.
+    /// It follows in a frame of its own.
     #[serde(skip)]
     pub(crate) placement: Option<Placement>,
     /// In the answer to a probe, it follows the placement unless it is `Nothing`, since protocol version 7.
@@ -88,7 +88,7 @@ pub(crate) struct Placement {
     pub(crate) cluster: Option<ClusterId>,
 }
 
-/// What follows a [`Probe`], since protocol version 5. Earlier versions close the connection without reading it.
+/// What follows a [`Probe`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct ProbeDetails {
     pub(crate) introduction: Introduction,

@@ -129,10 +129,10 @@ impl Machine {
         assert_eq!(at, self.applied.next(), "entries are applied one after the other");
         self.applied = at;
         if payload.level() > self.level {
-            self.level = payload.level();
-            if self.level == Level::Three {
+            if self.level < Level::Three && payload.level() >= Level::Three {
                 self.deletions.begin_replicating(at.0);
             }
+            self.level = payload.level();
         }
         self.advance_time(&payload);
         match payload {

@@ -60,9 +60,6 @@ impl Common {
         self.election.leader_contact = Some(self.now);
         self.election.failover.is_released = false;
         let has_declared = self.peers.without_lease_reads.contains(leader);
-        mutate!(has_declared, OldLeaderIsDeclared => {
-            has_declared || self.peers.versions.get(leader).is_some_and(|version| *version < 4)
-        });
         if !has_declared {
             self.election.failover.promised_at = Some(self.now);
         }

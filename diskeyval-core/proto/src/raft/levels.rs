@@ -8,17 +8,18 @@
 //!    their votes. Otherwise they could elect a node that can never commit its log. It still follows an older leader, which
 //!    has no such entry and replaces it.
 //! 3. Once the entry is applied, older programs are refused in the handshake.
-//! 4. The gate is closed while the members change, and with discovery they change at any time. So such a leader raises the level to 2
-//!    before its first change. All programs with discovery understand that level.
+//!
+//! Every program that can link to this one understands the levels up to [`Level::SHARED`], so those pass at once. This release has no
+//! higher one.
 
 use alloc::vec::Vec;
 use core::fmt;
 
-use crate::mutants::{Mutant, is, mutate};
+use crate::mutants::{Mutant, is};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
 use crate::raft::{Raft, Role};
-use crate::types::{Configuration, Level, NodeId, Payload, Seat};
+use crate::types::{Configuration, Level, NodeId, Seat};
 
 /// Why the log cannot have entries of a higher level yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,25 +58,12 @@ impl Common {
 
     /// Returns `true` if the protocol version of a peer supports a level.
     fn speaks(&self, peer: &NodeId, level: Level) -> bool {
-        level == Level::One
+        level <= Level::SHARED
             || self.peers.versions.get(peer).is_some_and(|version| *version >= level.protocol())
     }
 }
 
 impl Leader {
-    /// Appends an entry of level 2 that changes nothing, if the cluster uses discovery and has none yet.
-    pub(super) fn raise_level(&mut self, common: &mut Common) {
-        let should_raise = common.settings.enables_batches_early
-            && common.log.level() == Level::One
-            && self.may_append(common)
-            && self.check_level(common, Level::Two).is_ok();
-        mutate!(should_raise, AdmitsAtLevelOne => false);
-        if should_raise {
-            // Only entries of level 2 advance the time.
-            self.append(common, Payload::Tick(0));
-        }
-    }
-
     fn check_level(&self, common: &Common, level: Level) -> Result<(), LevelError> {
         if !self.is_established(common) {
             return Err(LevelError::NotEstablished);
@@ -118,13 +106,14 @@ impl Raft {
     /// Records the protocol version of a peer. Its link is about to come up.
     pub(crate) fn set_peer_version(&mut self, peer: &NodeId, version: u16) {
         self.common.peers.versions.insert(peer.clone(), version);
-        self.common.init_peer_watching(peer, version);
+        // The peer reports its watches again on each link.
+        self.common.peers.watching.remove(peer);
     }
 
     /// Checks whether this leader may append an entry of a level.
     pub(crate) fn check_level(&self, level: Level) -> Result<(), LevelError> {
         match &self.role {
-            _ if level <= self.common.log.level() => Ok(()),
+            _ if level <= self.common.log.level().max(Level::SHARED) => Ok(()),
             Role::Leader(leader) => leader.check_level(&self.common, level),
             Role::Follower | Role::Candidate(_) => Err(LevelError::NotEstablished),
         }

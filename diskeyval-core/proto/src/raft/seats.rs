@@ -36,10 +36,8 @@ impl Leader {
         }
         if !common.log.has_non_genesis_entry() {
             self.append(common, Payload::Noop);
-            self.raise_level(common);
             return;
         }
-        self.raise_level(common);
         if self.complete_or_undo_change(common) {
             return;
         }

@@ -17,9 +17,6 @@ pub(super) struct RaftSettings {
     pub(super) log_bytes: usize,
     /// How long a leader may rely on a confirmed round of heartbeats; `None` without read leases.
     pub(super) lease: Option<Duration>,
-    /// Whether a leader enables batch writes as soon as it can, and not only when the first batch arrives. Once they are enabled,
-    /// nodes of older releases can no longer join (`levels.rs`).
-    pub(super) enables_batches_early: bool,
     /// Whether the cluster may have observers: nodes that copy the committed log without being members. A new follower may
     /// have been an observer, so the leader checks whether it has the entries of this term before sending them.
     pub(super) may_have_observers: bool,
@@ -27,10 +24,6 @@ pub(super) struct RaftSettings {
 
 impl RaftSettings {
     pub(super) fn new(settings: &Settings) -> RaftSettings {
-        // With discovery, nodes find each other through DNS and manage the membership themselves.
-        let has_discovery = settings.discovery.is_some();
-        // The option `hold_level` forbids new features in the log, so that the operator can go back to an older release.
-        let may_enable_features = !settings.hold_level;
         RaftSettings {
             election_timeout: settings.election_timeout,
             heartbeat: settings.heartbeat,
@@ -38,10 +31,8 @@ impl RaftSettings {
             append_window: settings.limits.append_window,
             log_bytes: settings.limits.log_bytes,
             lease: settings.lease,
-            // No feature can be enabled during a membership change, and discovery may begin one at any time.
-            enables_batches_early: has_discovery && may_enable_features,
             // Discovery makes observers of the nodes that it does not need as members.
-            may_have_observers: has_discovery,
+            may_have_observers: settings.discovery.is_some(),
         }
     }
 }

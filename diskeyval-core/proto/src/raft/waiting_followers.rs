@@ -7,16 +7,12 @@
 //! 2. A read of the follower is answered in this turn.
 //! 3. The log has an entry that changes members or sessions, or begins a term, and the follower has not yet been told
 //!    that this entry is committed.
-//! 4. The application on the follower watches for changes. A follower with an older protocol version cannot report that,
-//!    so it is assumed to watch.
+//! 4. The application on the follower watches for changes.
 
 use crate::raft::common::Common;
 use crate::raft::progress::Progress;
 use crate::raft::{Raft, Role};
 use crate::types::{Index, NodeId};
-
-/// The lowest protocol version with which a node reports that its application watches for changes.
-const WATCH_REPORT_VERSION: u16 = 3;
 
 /// Returns `true` if a follower is waiting for the commit index. `awaited_by_all` is the last entry of case 3.
 #[inline(always)]
@@ -37,18 +33,6 @@ impl Progress {
     #[inline(always)]
     pub(super) fn keep_waiting_for(&mut self, commit: Index) {
         self.awaited = self.awaited.max(commit);
-    }
-}
-
-impl Common {
-    /// Sets what is known about the watches of a peer whose link is about to come up. A newer peer reports
-    /// its watches at once; an older one is assumed to have some.
-    pub(super) fn init_peer_watching(&mut self, peer: &NodeId, version: u16) {
-        if version < WATCH_REPORT_VERSION {
-            self.peers.watching.insert(peer.clone());
-        } else {
-            self.peers.watching.remove(peer);
-        }
     }
 }
 

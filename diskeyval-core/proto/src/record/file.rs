@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// The version of flight recordings that this program writes and reads.
 pub const FLIGHT_VERSION: u16 = 1;
 
-/// The version of full recordings that this program writes. It reads the earlier ones, too.
+/// The version of full recordings that this program writes and reads.
 pub const FULL_VERSION: u16 = 7;
 
 /// The most plain bytes in a block.
@@ -62,7 +62,7 @@ impl Format {
             Some(Format::Full) if self == Format::Flight => {
                 "it is a full recording: use `diskeyval replay`".into()
             }
-            Some(_) if (1..=self.version()).contains(&version) => return Ok(()),
+            Some(_) if version == self.version() => return Ok(()),
             Some(_) => format!(
                 "it has version {version}, and this program reads version {}: use the program that has written it",
                 self.version()

@@ -43,15 +43,11 @@ pub(super) enum Record<'i> {
     Ask(Ticket, Duration, RecordedRequest<'i>),
     Disk(OpId, Cow<'i, Result<DiskDone, DiskError>>),
     Listen(bool),
-    /// Since version 2.
     Dropped(Ticket),
-    /// Since version 3.
     Memory(crate::types::MemoryUsage),
-    /// Since version 4.
     Volume(u64),
     Date(Duration),
     Secrets(Vec<String>),
-    /// Since version 6.
     MemoryLimit(usize),
 }
 
@@ -80,7 +76,6 @@ pub(super) enum RecordedRequest<'i> {
     Journal(Option<JournalScope>),
     Leave,
     Discovered(Vec<crate::types::Address>, Option<alloc::string::String>),
-    /// Since version 3.
     LookUp(Vec<Bytes>, Read),
     Lock(LockEntry),
     Unlock(u64, Bytes, u64),
@@ -90,10 +85,8 @@ pub(super) enum RecordedRequest<'i> {
         u64,
         u8,
     ),
-    /// Since version 4.
     SpareLeases(Vec<u64>),
     OwnAddress(Option<Address>),
-    /// Since version 7.
     Init,
     InitFrom(Vec<Bytes>),
 }
@@ -270,10 +263,6 @@ pub(super) struct Start {
     pub(super) settings: Settings,
 }
 
-fn always() -> bool {
-    true
-}
-
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "Settings")]
 struct StoredSettings {
@@ -281,8 +270,6 @@ struct StoredSettings {
     own_address: Address,
     announced: Option<Address>,
     joins: bool,
-    /// Since version 7. Before, every node did.
-    #[serde(default = "always", skip_serializing_if = "Clone::clone")]
     bootstraps: bool,
     peers: Vec<(NodeId, Address)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -296,10 +283,8 @@ struct StoredSettings {
     leader_priority: u8,
     storage: StorageKind,
     compact_every: u64,
-    hold_level: bool,
     clients: Vec<ClientAccess>,
     limits: Limits,
-    /// Since version 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     given_limits: Option<Limits>,
     /// Stored as [`Start::program`].

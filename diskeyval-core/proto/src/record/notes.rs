@@ -153,7 +153,7 @@ pub struct Requests {
     pub count: u32,
     /// How they ended.
     pub verdict: Verdict,
-    /// Zeros. In recordings of 0.1.2, a hash of the key of the first one.
+    /// Zeros, which keep the layout of the format.
     pub key: [u8; 4],
     /// The bytes of the first one's keys and values.
     pub size: u32,

@@ -8,7 +8,7 @@ use crate::types::{Status, StoredStatus};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StatusNote {
-    /// The status, without certificates. Its `state_hash` is 0, except in recordings of 0.1.2.
+    /// The status, without certificates. Its `state_hash` is 0.
     #[serde(with = "StoredStatus")]
     pub status: Status,
     /// The time since the status before, in microseconds.

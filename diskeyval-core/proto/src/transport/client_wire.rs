@@ -19,41 +19,10 @@ use crate::types::{
     StoredStatus, Term, Update, Versioned,
 };
 
-/// The lowest and highest supported version of these messages. Release 0.1.1 has version 1, 0.1.2 version 3, 0.1.3 version 4,
-/// 0.1.4 version 5, and 0.1.5 version 6.
-pub(crate) const CLIENT_VERSIONS: (u16, u16) = (1, 7);
+/// The lowest and highest supported version of these messages: that of the release before, and that of this one.
+pub(crate) const CLIENT_VERSIONS: (u16, u16) = (7, 7);
 
-/// From this version on, a new session ends that of the former process with the same instance.
-pub(crate) const INSTANCES: u16 = 2;
-
-/// From this version on, a node sends `Members`.
-pub(crate) const MEMBERS: u16 = 2;
-
-/// From this version on, a node sends `ReadBack`.
-pub(crate) const READ_BACK: u16 = 3;
-
-/// From this version on, a node sends `OutOfMemory`.
-pub(crate) const QUOTAS: u16 = 4;
-
-/// From this version on, a node answers the question for its status.
-pub(crate) const STATUS: u16 = 4;
-
-/// From this version on, that answer is a `FullStatus`.
-pub(crate) const FULL_STATUS: u16 = 5;
-
-/// From this version on, that answer is a `StatusWithReplicas`, and an observer describes itself.
-pub(crate) const DESCRIBE_VERSION: u16 = 6;
-
-/// From this version on, a client describes its process.
-pub(crate) const PROCESSES: u16 = 7;
-
-/// From this version on, a node serves observers, and an observer names the members to a client.
-pub(crate) const OBSERVERS: u16 = 5;
-
-/// From this version on, a node answers the question for several keys.
-pub(crate) const LOOKUPS: u16 = 5;
-
-/// The most keys of that question, and their bytes with three more for each. Every node takes a message of this size.
+/// The most keys of one question, and their bytes with three more for each. Every node takes a message of this size.
 pub(crate) const MOST_LOOKED_UP: usize = 1 << 14;
 pub(crate) const MOST_LOOKED_UP_BYTES: usize = 1 << 20;
 
@@ -126,10 +95,8 @@ impl ClientMessage {
                 ClientReply::Page { pairs, .. } => pairs.bytes.len(),
                 ClientReply::Updates { updates, .. } => updates.bytes.len(),
                 ClientReply::Status(status) => status.bytes.len(),
-                ClientReply::FullStatus(status) => status.bytes.len(),
-                ClientReply::StatusWithReplicas(status) => status.bytes.len(),
                 ClientReply::Keys { keys, .. } => keys.bytes.len(),
-                ClientReply::Gap(_) => 0,
+                ClientReply::Gap(_) | ClientReply::Unused4 | ClientReply::Unused6 => 0,
             },
             ClientMessage::ReadBack { value, .. } => value.len(),
             ClientMessage::Written { result: Ok(result), .. } => size_of_val(&result.results[..]),
@@ -189,51 +156,35 @@ pub(crate) enum ClientReply {
     },
     /// Updates before this position are no longer known.
     Gap(Place),
-    /// A list of one.
-    Status(Packed<NodeStatus>),
+    /// No node sends this. It keeps the numbers of the later replies.
+    Unused4,
     /// In the order of the question.
     Keys {
         revision: u64,
         keys: Packed<FoundKey>,
     },
+    /// Likewise.
+    Unused6,
     /// A list of one.
-    FullStatus(Packed<(StatusSupplement, NodeStatus)>),
-    /// A list of one.
-    StatusWithReplicas(Packed<(ReplicaDetails, StatusSupplement, NodeStatus)>),
+    Status(Packed<(ReplicaDetails, StatusSupplement, NodeStatus)>),
 }
 
 impl ClientReply {
-    /// Returns as much of a status as a client of this version understands.
-    pub(crate) fn of_status(mut status: Status, version: u16) -> ClientReply {
-        if version < FULL_STATUS {
-            return ClientReply::Status(Packed::of(&[status.into()]));
-        }
+    /// Returns the reply to the question for the status.
+    pub(crate) fn of_status(mut status: Status) -> ClientReply {
         status.trouble = status.trouble.take().or(status.sick_members.pop().map(|(_, text)| text));
-        let supplement = StatusSupplement::of(&status);
-        match version {
-            ..DESCRIBE_VERSION => ClientReply::FullStatus(Packed::of(&[(supplement, status.into())])),
-            _ => ClientReply::StatusWithReplicas(Packed::of(&[(
-                ReplicaDetails::of(&status),
-                supplement,
-                status.into(),
-            )])),
-        }
+        ClientReply::Status(Packed::of(&[(
+            ReplicaDetails::of(&status),
+            StatusSupplement::of(&status),
+            status.into(),
+        )]))
     }
 
     /// Returns the status in this reply, if it has one.
     pub(crate) fn status(&self) -> Option<Status> {
-        match self {
-            ClientReply::Status(status) => Some(status.unpack()?.pop()?.into()),
-            ClientReply::FullStatus(status) => {
-                let (supplement, status) = status.unpack()?.pop()?;
-                Some(supplement.add_to(status.into()))
-            }
-            ClientReply::StatusWithReplicas(status) => {
-                let (replicas, supplement, status) = status.unpack()?.pop()?;
-                Some(replicas.add_to(supplement.add_to(status.into())))
-            }
-            _ => None,
-        }
+        let ClientReply::Status(status) = self else { return None };
+        let (replicas, supplement, status) = status.unpack()?.pop()?;
+        Some(replicas.add_to(supplement.add_to(status.into())))
     }
 }
 

@@ -12,9 +12,7 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
-use super::client_wire::{
-    CLIENT_VERSIONS, ClientMessage, MEMBERS, MOST_LOOKED_UP_BYTES, OBSERVERS, PROCESSES, QUOTAS, READ_BACK,
-};
+use super::client_wire::{CLIENT_VERSIONS, ClientMessage, MOST_LOOKED_UP_BYTES};
 use super::frame::{FrameDecoder, TooLarge};
 use super::link::take_bytes;
 use super::wire::{self, Frame};
@@ -63,7 +61,6 @@ struct ClientLink {
     name: String,
     /// `None` before its hello.
     key: Option<ClientKey>,
-    version: u16,
     /// What operators know its process by, in its own words.
     process: Option<String>,
     /// The entry of the members that it knows.
@@ -89,7 +86,6 @@ impl ClientLink {
         ClientLink {
             name: name.to_string(),
             key: None,
-            version: 0,
             process: None,
             members: Index(0),
             decoder: FrameDecoder::new(MAX_HELLO),
@@ -111,7 +107,7 @@ impl ClientLink {
 
     /// Queues the members if they have changed since the last message about them. A client that has much to read gets them later.
     fn tell_members(&mut self, at: Index, members: &Membership) {
-        let has_changed = self.key.is_some() && self.version >= MEMBERS && self.members != at;
+        let has_changed = self.key.is_some() && self.members != at;
         let is_due = has_changed && self.answers.is_empty();
         mutate!(is_due, MembersAreSentOnce => false);
         if is_due {
@@ -174,21 +170,9 @@ impl ClientLinks {
         self.links.get(&conn).is_some_and(|link| link.is_behind && link.feed.is_none())
     }
 
-    /// Returns `true` if the client understands a value that is read back, and has room for it.
+    /// Returns `true` if the client has room for a value that is read back.
     pub(crate) fn takes_values(&self, conn: ConnId) -> bool {
-        self.links
-            .get(&conn)
-            .is_some_and(|link| link.version >= READ_BACK && link.unsent + link.waiting < MOST_UNSENT)
-    }
-
-    /// Returns `true` if the client understands the refusal for a quota.
-    pub(crate) fn knows_quotas(&self, conn: ConnId) -> bool {
-        self.links.get(&conn).is_some_and(|link| link.version >= QUOTAS)
-    }
-
-    /// Returns the version of the messages that a client understands.
-    pub(crate) fn version_of(&self, conn: ConnId) -> u16 {
-        self.links.get(&conn).map_or(0, |link| link.version)
+        self.links.get(&conn).is_some_and(|link| link.unsent + link.waiting < MOST_UNSENT)
     }
 
     /// Returns the bytes of the answers that clients have not read. The time grows with the number of clients.
@@ -328,20 +312,22 @@ impl Transport {
             Frame::Client(ClientMessage::Hello { versions, key })
                 if link.key.is_none() && !key.is_reserved() =>
             {
-                let version = CLIENT_VERSIONS.1.min(versions.1);
+                let who = Identity::Client(link.name.clone());
+                let version = self.common_version(who, versions)?;
                 if let Some(why) = self.clients.refusal.clone() {
-                    let members = self.clients.redirect.clone().filter(|_| version >= OBSERVERS);
-                    members.into_iter().for_each(|members| {
-                        wire::write_client(&mut link.out, ClientMessage::Members(members))
-                    });
+                    if let (Some(link), Some(members)) =
+                        (self.clients.links.get_mut(&conn), &self.clients.redirect)
+                    {
+                        wire::write_client(&mut link.out, ClientMessage::Members(members.clone()));
+                    }
                     return Err(why);
                 }
-                self.welcome(conn, versions, key)?;
+                self.welcome(conn, version, key)?;
             }
             Frame::Client(ClientMessage::Describe(description)) if let Some(feed) = &mut link.feed => {
                 feed.description = Some(*description).filter(Description::is_valid).unwrap_or_default();
             }
-            Frame::Client(ClientMessage::Describe(description)) if link.version >= PROCESSES => {
+            Frame::Client(ClientMessage::Describe(description)) if link.key.is_some() => {
                 link.process =
                     Some(*description).filter(Description::is_valid).and_then(|valid| valid.host_name);
             }
@@ -353,15 +339,20 @@ impl Transport {
         Ok(())
     }
 
-    fn welcome(&mut self, conn: ConnId, versions: (u16, u16), key: ClientKey) -> Result<(), CloseReason> {
-        let Some(link) = self.clients.links.get_mut(&conn) else { return Ok(()) };
-        let version = CLIENT_VERSIONS.1.min(versions.1);
-        let Some(cluster) = self.hello.cluster else { return Err(CloseReason::Starting) };
-        if version < CLIENT_VERSIONS.0.max(versions.0) {
-            return Err(CloseReason::Version { theirs: versions });
+    /// Returns the highest version that a client and this node both speak. If there is none, the operator of the node learns it, too.
+    fn common_version(&mut self, who: Identity, theirs: (u16, u16)) -> Result<u16, CloseReason> {
+        let version = CLIENT_VERSIONS.1.min(theirs.1);
+        if version < CLIENT_VERSIONS.0.max(theirs.0) {
+            self.report_refusal(who, CloseReason::Version { theirs });
+            return Err(CloseReason::Version { theirs });
         }
+        Ok(version)
+    }
+
+    fn welcome(&mut self, conn: ConnId, version: u16, key: ClientKey) -> Result<(), CloseReason> {
+        let Some(link) = self.clients.links.get_mut(&conn) else { return Ok(()) };
+        let Some(cluster) = self.hello.cluster else { return Err(CloseReason::Starting) };
         link.key = Some(key);
-        link.version = version;
         link.decoder.set_max_frame(self.limits.largest_write().max(MOST_LOOKED_UP_BYTES + MAX_HELLO));
         let mut members = Vec::new();
         if let Some((at, present)) = &self.members.applied {
@@ -409,7 +400,7 @@ impl Transport {
     #[cold]
     fn set_refusal(&mut self, refusal: Option<CloseReason>) {
         if let Some(why) = &refusal {
-            // A client that is going to be sent to the members has to say its version first.
+            // A client that is going to be sent to the members has to say hello first.
             let is_kept = |link: &ClientLink| {
                 link.feed.is_some() || link.key.is_none() && self.clients.redirect.is_some()
             };

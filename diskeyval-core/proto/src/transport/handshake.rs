@@ -6,7 +6,7 @@ use core::cmp::Ordering;
 use super::damaged::DAMAGED;
 use super::link::{Partner, Phase, check_hello};
 use super::service::Service;
-use super::wire::{self, Frame, Hello};
+use super::wire::{self, Frame, Hello, VERSIONS};
 use super::{ClientMessage, Delivery, Dial, MAX_BACK_OFF, PeerState, Transport};
 use crate::fleet::names::Authenticity;
 use crate::identity::Identity;
@@ -18,9 +18,6 @@ use crate::types::{CloseReason, ConnId, MAX_FRAME, Membership, NodeId};
 /// How many election timeouts one of two processes with the same node id stays linked if there is no
 /// leader. After that, the other one gets its turn.
 const TURN: u32 = 4;
-
-/// The first protocol version with probes.
-const PROBES_SINCE: u16 = 4;
 
 impl Transport {
     /// Checks the identity in the certificate, before any message is exchanged.
@@ -79,7 +76,7 @@ impl Transport {
                 self.delivered.push_back(Delivery::Service(link.who.clone(), service, payload));
             }
             (Phase::Up(_), Frame::Ping) => {}
-            (Phase::AwaitHello, Frame::Probe(probe)) if self.hello.versions.1 >= PROBES_SINCE => {
+            (Phase::AwaitHello, Frame::Probe(probe)) => {
                 let from = link.who.clone();
                 self.answer_probe(conn, &from, probe);
             }
@@ -223,7 +220,7 @@ impl Transport {
     fn establish(&mut self, conn: ConnId, partner: Partner) -> Result<(), CloseReason> {
         if partner.version < self.hello.versions.0 {
             // The cluster was upgraded during the handshake.
-            return Err(CloseReason::Version { theirs: (1, partner.version) });
+            return Err(CloseReason::Version { theirs: (VERSIONS.0, partner.version) });
         }
         let Some(link) = self.links.get(&conn) else { return Ok(()) };
         let (who, dialled_by_us) = (link.who.clone(), link.dialled_by_us);

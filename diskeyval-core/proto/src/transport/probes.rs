@@ -21,15 +21,6 @@ use crate::types::{
     Settings, StorageKind,
 };
 
-/// The first protocol version in which details follow a probe.
-const DETAILS_SINCE: u16 = 5;
-
-/// The first one in which a placement follows those.
-const PLACEMENT_SINCE: u16 = 6;
-
-/// The first one in which an answer can end with an intent.
-const INTENT_SINCE: u16 = 7;
-
 pub(super) fn replicas_of(settings: &Settings) -> Option<Box<Replicas>> {
     let (discovery, interval) = (settings.discovery.as_ref()?, settings.founding_grace);
     let mut replicas =
@@ -228,10 +219,6 @@ impl Transport {
         true
     }
 
-    pub(super) fn has_probe_details(&self) -> bool {
-        self.hello.versions.1 >= DETAILS_SINCE
-    }
-
     /// Sends the first frame of a probe.
     fn send_probe(&mut self, conn: ConnId, next: Phase) {
         let mut own = self.own_probe();
@@ -247,9 +234,6 @@ impl Transport {
 
     /// Sends the other frames, once the peer has said who it is. A replica that has just met a cluster so reports its address at once.
     fn send_details(&mut self, conn: ConnId) {
-        if !self.has_probe_details() {
-            return self.shut(conn, CloseReason::Replaced, false);
-        }
         let mut details = self
             .discovery()
             .map(|replicas| replicas.details(&self.own_probe(), self.now))
@@ -261,11 +245,12 @@ impl Transport {
         let intent = details.introduction.intent;
         let Some(link) = self.links.get_mut(&conn) else { return };
         wire::write_probe_details(&mut link.out, details);
-        if self.hello.versions.1 >= PLACEMENT_SINCE {
-            wire::write_service(&mut link.out, Service::Placement(placement), &[]);
-        }
-        // Earlier versions close the connection at the placement, and never read this.
-        if self.hello.versions.1 >= INTENT_SINCE && intent != Intent::Nothing && !link.dialled_by_us {
+        wire::write_service(&mut link.out, Service::Placement(placement), &[]);
+        // The release before closes the connection at the placement, and never reads this.
+        if self.hello.versions.1 >= Service::Init(intent).version()
+            && intent != Intent::Nothing
+            && !link.dialled_by_us
+        {
             wire::write_service(&mut link.out, Service::Init(intent), &[]);
         }
     }
@@ -288,7 +273,7 @@ impl Transport {
 
     /// Answers the probe of another node.
     pub(super) fn answer_probe(&mut self, conn: ConnId, from: &NodeId, said: Probe) {
-        // An earlier release admits any replica that answers. So one that ends answers only a successor that it has not found yet.
+        // A replica that ends must not be admitted again. So it answers only a successor that it has not found yet.
         let is_found = |replicas: &Replicas| {
             said.cluster().is_some() || replicas.answered().any(|(_, one)| one.probe.boot == said.boot)
         };
@@ -342,9 +327,6 @@ impl Transport {
         {
             replicas.learn(details.addresses, self.now);
         }
-        if self.hello.versions.1 < PLACEMENT_SINCE {
-            self.shut(conn, CloseReason::Replaced, false);
-        }
     }
 
     /// Takes the placement in a probe, at either end. Only an intent can follow it.
@@ -365,7 +347,7 @@ impl Transport {
     }
 
     fn heeds_intents(&self) -> bool {
-        self.hello.versions.1 >= INTENT_SINCE
+        self.hello.versions.1 >= Service::Init(Intent::Nothing).version()
             && self.is_blank()
             && self.discovery().is_some_and(|replicas| replicas.init.is_needed || replicas.init.is_pending)
     }
@@ -380,7 +362,8 @@ impl Transport {
         self.shut(conn, CloseReason::Replaced, false);
     }
 
-    /// A probe has ended. Earlier versions close the connection after fewer frames.
+    /// A probe has ended. It has no version, and a node that is too old for a link closes it after fewer frames. That answer counts,
+    /// too: otherwise new replicas could bootstrap a cluster beside old ones that have data.
     pub(super) fn probe_closed(
         &mut self,
         dial: Option<DialId>,

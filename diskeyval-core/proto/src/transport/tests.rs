@@ -338,6 +338,21 @@ fn nodes_of_different_clusters_refuse_each_other_and_report_the_reason() {
     assert!(a.linked("b") && b.linked("a"));
 }
 
+#[test]
+fn a_node_that_is_too_old_is_refused_with_the_way_to_upgrade() {
+    for (highest, is_refused) in [(5, true), (6, false)] {
+        let (mut a, mut b) = (end("a", &["b"], 1), end("b", &["a"], 2));
+        b.transport.hello.versions = (1, highest);
+        b.transport.set_cluster(ClusterId(1));
+        connect(&mut a, &mut b, ConnId(1));
+        carry(&mut a, &mut b, ConnId(1));
+        let peer = a.transport.peers().next().expect("a peer");
+        assert_eq!(peer.linked, !is_refused);
+        assert_eq!(peer.trouble.is_some_and(|trouble| trouble.contains("0.1.7 first")), is_refused);
+        assert_eq!(peer.state, PeerState::InCluster(ClusterId(1)), "nobody bootstraps beside it");
+    }
+}
+
 /// A joining node has other initial members by design, so it must get another reason than a disagreement.
 #[test]
 fn a_joining_node_learns_that_there_is_no_cluster_yet() {

@@ -3,8 +3,9 @@
 use alloc::string::String;
 
 use super::{PeerState, Transport, link};
+use crate::identity::Identity;
 use crate::raft::ReconfigureError;
-use crate::types::{Address, DialError, NodeId};
+use crate::types::{Address, CloseReason, DialError, NodeId};
 
 /// The state of a peer.
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +70,14 @@ impl Transport {
     /// Returns the protocol version of the link to a member.
     pub(crate) fn version_of(&self, peer: &NodeId) -> u16 {
         self.partner_of(peer).map_or(0, |partner| partner.version)
+    }
+
+    /// Returns why a node that is no member was refused, if that was for its version.
+    pub(crate) fn version_refusal(&self) -> Option<String> {
+        self.reported_refusals.iter().find_map(|refusal| match refusal {
+            (Identity::Node(id), why @ CloseReason::Version { .. }) => Some(alloc::format!("{id}: {why}")),
+            _ => None,
+        })
     }
 
     /// Returns the leader priority of a linked member.

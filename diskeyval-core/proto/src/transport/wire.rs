@@ -17,10 +17,9 @@ use crate::transport::service::Service;
 use crate::types::entry::{read_batch, write_batch, write_head};
 use crate::types::{Address, ClusterId, EntryId, Incarnation, Index, NodeId, StorageKind};
 
-/// The lowest and highest supported protocol version. The table of [`Service`] has the version of each of its messages. Besides,
-/// version 3 added the log entries of level 2, version 4 probes and the entries of level 3, version 5 the details of probes and
-/// observers, version 6 the placement in probes, and version 7 `init`.
-pub(crate) const VERSIONS: (u16, u16) = (1, 7);
+/// The lowest and highest supported protocol version: that of the release before, and that of this one. The table of [`Service`]
+/// has the version of each of its messages.
+pub(crate) const VERSIONS: (u16, u16) = (6, 7);
 
 /// The longest reason in a goodbye, in bytes.
 const MAX_REASON: usize = 512;
@@ -344,9 +343,8 @@ mod tests {
         assert_eq!(crate::types::MAX_FRAME, 33_886_208);
     }
 
-    /// A node of version 1 would reject this message as malformed, so only links of version 2 carry it.
     #[test]
-    fn the_message_of_version_2_has_its_own_number() {
+    fn the_report_of_a_full_disk_is_encoded_as_in_the_manual() {
         let room = |is_full| body(|b| write_service(b, Service::Room { is_full }, &[]));
         assert_eq!((&room(true)[..], &room(false)[..]), (&[7, 12, 1][..], &[7, 12, 0][..]));
         assert_eq!(
@@ -356,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn the_messages_of_version_4_are_encoded_as_in_the_manual() {
+    fn limits_and_lags_are_encoded_as_in_the_manual() {
         let service = |service| body(|b| write_service(b, service, &[]));
         assert_eq!(service(Service::Limits { quota: Some(5), log_bytes: 6 })[..], [7, 15, 1, 5, 6]);
         assert_eq!(
@@ -375,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn the_messages_of_version_5_are_encoded_as_in_the_manual() {
+    fn introductions_and_the_feed_of_observers_are_encoded_as_in_the_manual() {
         let introduction = Introduction { zone: Some("z".into()), uptime: 5, ..Introduction::default() };
         let said = body(|b| write_service(b, Service::Introduction(introduction.clone()), &[]));
         assert_eq!(said[..], [7, 22, 1, 1, b'z', 5]);
@@ -401,7 +399,15 @@ mod tests {
     }
 
     #[test]
-    fn the_message_of_version_7_is_encoded_as_in_the_manual() {
+    fn replies_after_the_unused_ones_keep_their_numbers() {
+        use crate::transport::{ClientReply, Packed};
+        let number = |reply| postcard::to_allocvec::<ClientReply>(&reply).expect("memory")[0];
+        let keys = ClientReply::Keys { revision: 1, keys: Packed::of(&[]) };
+        assert_eq!([keys, ClientReply::Status(Packed::of(&[]))].map(number), [5, 7]);
+    }
+
+    #[test]
+    fn init_is_encoded_as_in_the_manual() {
         let init = |intent| body(|b| write_service(b, Service::Init(intent), &[]));
         assert_eq!(
             [Intent::Nothing, Intent::Bootstrap, Intent::Restore].map(init),
@@ -410,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn the_messages_of_version_6_are_encoded_as_in_the_manual() {
+    fn placements_complaints_and_rosters_are_encoded_as_in_the_manual() {
         let service = |service| body(|b| write_service(b, service, &[]));
         let placement = Placement {
             machine: Some("m".into()),

@@ -168,12 +168,6 @@ pub struct Config {
     /// What clients may do: programs with a certificate of their own that are no nodes. Default: nothing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub clients: Vec<ClientAccess>,
-    /// Refuses the first batch of the cluster while this node leads. After it, the cluster cannot go back to a version that does
-    /// not know batches. Set it on all nodes of an upgraded cluster for as long as you may want to go back. Default: false.
-    #[doc(alias = "upgrade")]
-    #[doc(alias = "downgrade")]
-    #[serde(default, skip_serializing_if = "is_false")]
-    pub hold_level: bool,
     /// Directory for a full recording: each start writes a file there with every input of the engine, keys and values included.
     /// `diskeyval replay` reads it. Default: none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -329,7 +323,6 @@ impl Config {
             monitor: None,
             redis: None,
             clients: Vec::new(),
-            hold_level: false,
             record: None,
             limits: Limits::default(),
             warnings: Vec::new(),
@@ -508,7 +501,6 @@ impl Config {
             leader_priority: self.leader_priority,
             storage: if self.persistence.is_some() { StorageKind::Disk } else { StorageKind::Memory },
             compact_every,
-            hold_level: self.hold_level,
             clients: self.clients.clone(),
             limits: limits.fitted(),
             given_limits: None,
@@ -585,7 +577,6 @@ pub struct Settings {
     pub(crate) storage: StorageKind,
     /// Growth of the log in bytes between snapshots.
     pub(crate) compact_every: u64,
-    pub(crate) hold_level: bool,
     pub(crate) clients: Vec<ClientAccess>,
     pub(crate) limits: Limits,
     /// The limits as the user gave them, before they were fitted to the memory. With `None`, `limits` never change.
@@ -617,11 +608,10 @@ impl Settings {
         self.rpc_timeout
     }
 
-    /// Makes the node speak no later version of the protocol than this, and serve no clients, as an older program does.
+    /// Makes the node speak no later version of the protocol than this, as an older program does.
     #[cfg(any(test, feature = "inspect"))]
     pub fn set_highest_protocol(&mut self, version: u16) {
         self.highest_protocol = Some(version);
-        self.clients.clear();
     }
 
     /// Returns the highest level that the node understands.

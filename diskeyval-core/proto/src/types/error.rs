@@ -141,8 +141,8 @@ pub enum Refusal {
     Damaged(Damage),
     /// The cluster ended the session of this node before the write was applied.
     SessionEnded,
-    /// The cluster takes no batches yet: every member has to run a version that knows them. From the first batch on, older
-    /// versions cannot take part any more.
+    /// The cluster takes no such write yet. Only during an upgrade: a leader of the release before refuses the first batch, lease or
+    /// lock of a cluster while the members change, or if it cannot tell that each of them understands it.
     #[doc(alias = "upgrade")]
     NotYet {
         /// The nodes that are in the way, and why.

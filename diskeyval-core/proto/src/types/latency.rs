@@ -130,8 +130,7 @@ impl SlowDisks {
         Some(format!("{SLOW_FSYNC} {} ms on the disk of this node, {verdict}", millis(fsync)))
     }
 
-    /// Returns `true` if this [`trouble`](super::Status::trouble) is about a slow or hung disk. A node of 0.1.3 sends its
-    /// clients only that text.
+    /// Returns `true` if this [`trouble`](super::Status::trouble) is about a slow or hung disk.
     pub(crate) fn is_trouble(trouble: &str) -> bool {
         trouble.starts_with(SLOW_FSYNC)
     }

@@ -18,9 +18,12 @@ impl Level {
     /// The level of this program.
     pub(crate) const HIGHEST: Level = Level::Three;
 
+    /// The highest level that every supported protocol version has.
+    pub(crate) const SHARED: Level = Level::Three;
+
     /// Returns the highest level that the programs of a protocol version understand.
     pub(crate) fn of_protocol(version: u16) -> Level {
-        [Level::Three, Level::Two].into_iter().find(|level| level.protocol() <= version).unwrap_or(Level::One)
+        if Level::HIGHEST.protocol() <= version { Level::HIGHEST } else { Level::SHARED }
     }
 
     /// Returns the number that people see.
@@ -32,12 +35,10 @@ impl Level {
         }
     }
 
-    /// Returns the first protocol version whose programs understand this level.
+    /// Returns the first supported protocol version whose programs understand this level.
     pub(crate) fn protocol(self) -> u16 {
         match self {
-            Level::One => 1,
-            Level::Two => 3,
-            Level::Three => 4,
+            Level::One | Level::Two | Level::Three => 6,
         }
     }
 

@@ -315,7 +315,7 @@ pub struct MemberStatus {
     #[doc(alias = "last_contact")]
     #[serde(rename = "heardMs", serialize_with = "as_millis")]
     pub heard: Option<Duration>,
-    /// Version of its program, such as `0.1.3`, while it is connected. Two earlier releases cannot be told apart: `0.1.1 or 0.1.2`.
+    /// Version of its program, such as `0.2.0`, while it is connected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Number of committed entries that it lacks; 0 if it keeps up. Followers learn that from the leader, within a second.

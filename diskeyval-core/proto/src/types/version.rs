@@ -10,7 +10,7 @@ impl ProgramVersion {
     /// The version of simulated nodes. The digest of a run covers every message, and must not change with each release.
     pub(crate) const SIMULATED: ProgramVersion = ProgramVersion([0; 3]);
 
-    /// Parses a text like `0.1.2`.
+    /// Parses a text like `0.2.0`.
     #[cfg(any(test, feature = "record"))]
     pub(crate) fn parse(text: &str) -> Option<ProgramVersion> {
         let mut parts = text.splitn(3, '.').map(|part| part.parse().ok());

@@ -173,7 +173,7 @@ impl Handle {
             {
                 return Ok(value.map(|value| Versioned { value, revision }));
             }
-            // The answer has no value: it is large, the key has changed since, or the node is of an earlier release.
+            // The answer has no value: it is large, or the key has changed since.
             let found = match self.until(end).get_with(key.clone(), Read::Linearizable).await? {
                 Some(found) if found.revision != revision => found,
                 found => return Ok(found),

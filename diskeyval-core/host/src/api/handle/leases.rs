@@ -81,7 +81,7 @@ impl Handle {
             [OpResult::Mismatch { .. }, ..] => return Ok(None),
             [.., OpResult::Set] => {}
             _ if written.results.contains(&OpResult::LeaseFull) => return Err(Refusal::LeaseFull.into()),
-            // The write has only granted the lease, as it does with an older leader.
+            // The write has only granted the lease, as that of a client does if the lease outlives its session.
             _ => written = self.until(end).batch(place.enter(self.id(), only_if_free)).await?,
         }
         let has_entered = LockPlace::has_entered(&written.results)?;

@@ -79,20 +79,15 @@ impl Handle {
     pub async fn wait_serving(&self, timeout: Duration) -> Result<(), Error> {
         let handle = self.unmeasured().with_timeout(timeout);
         let end = handle.deadline();
-        if !(self.is_client() && handle.look_up_nothing().await?) {
+        if self.is_client() {
+            // This read needs a quorum, but no permission.
+            handle.ask(Request::LookUp(Vec::new(), Read::Lease), answered!(LookedUp)).await?;
+        } else {
             // Any key serves; the value is not needed.
             handle.get_with(Bytes::new(), Read::Lease).await?;
         }
         let settled = self.within(end.since(self.now()), self.link.published.wait(NodeState::settled_or_end));
         settled.await.unwrap_or_else(|| Err(Refusal::NotAdmitted { why: NOT_SETTLED.into() }.into()))
-    }
-
-    /// Makes a read that needs a quorum, but no permission. Returns `false` if the node is older than 0.1.4, and has no such read.
-    async fn look_up_nothing(&self) -> Result<bool, Error> {
-        match self.ask(Request::LookUp(Vec::new(), Read::Lease), answered!(LookedUp)).await {
-            Err(Error::Refused(Refusal::NotYet { .. })) => Ok(false),
-            answer => answer.map(|_| true),
-        }
     }
 
     /// Waits until everything is closed.

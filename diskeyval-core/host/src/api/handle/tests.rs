@@ -72,15 +72,9 @@ type Output<T> = Rc<RefCell<Option<T>>>;
 
 impl World {
     fn new(adjust: impl FnOnce(&mut Limits)) -> World {
-        World::of_protocol(None, adjust)
-    }
-
-    /// Returns a world whose node knows no later version of the protocol.
-    fn of_protocol(version: Option<u16>, adjust: impl FnOnce(&mut Limits)) -> World {
         let mut config = Config::new("n1").expect("a good name");
         adjust(&mut config.limits);
-        let mut settings = config.validate().expect("a good configuration");
-        version.into_iter().for_each(|version| settings.set_highest_protocol(version));
+        let settings = config.validate().expect("a good configuration");
         let engine = Engine::open(settings, Seed::from_u64(1));
         let mut world = World {
             engine,

@@ -39,15 +39,14 @@ fn a_new_client_is_served_beside_a_silent_node() {
     }
 }
 
-/// A client of 0.1.1 does not know the message that names changed members.
 #[test]
-fn a_client_of_an_earlier_release_gets_no_members() {
+fn a_client_that_is_too_old_is_told_how_to_upgrade() {
     let mut cluster = web();
     // What nodes send to clients stays on its way.
     cluster.delay_to_client = Duration::from_secs(3600);
     let (old, new) = (ConnId(FIRST_CONN * 2), ConnId(FIRST_CONN * 2 + 1));
     let leader = cluster.leader();
-    for (conn, highest) in [(old, 1), (new, 2)] {
+    for (conn, highest) in [(old, 6), (new, 7)] {
         let who = Identity::Client("web".into());
         let inbox = &mut cluster.world.nodes[leader].inbox;
         inbox.push(Input::Opened { conn, who, origin: Origin::Accepted });
@@ -56,11 +55,7 @@ fn a_client_of_an_earlier_release_gets_no_members() {
         inbox.push(Input::Received { conn, bytes: bytes.freeze() });
     }
     cluster.run(Duration::from_millis(50));
-    let other = (leader + 1) % 3;
-    cluster.has_moved[other] = true;
-    cluster.restart(other, 100);
-    cluster.run(Duration::from_secs(10));
-    let heard = |conn: ConnId| {
+    let first_frame = |conn: ConnId| {
         let mut decoder = FrameDecoder::new(MAX_FRAME);
         for (_, input) in &cluster.to_client {
             if let Input::Received { conn: to, bytes } = input
@@ -69,11 +64,20 @@ fn a_client_of_an_earlier_release_gets_no_members() {
                 decoder.push(bytes.clone());
             }
         }
-        let frames = core::iter::from_fn(|| decoder.next().expect("a good frame"));
-        let mut messages = frames.map(|body| Frame::parse(&body).expect("a good message"));
-        messages.any(|message| matches!(message, Frame::Client(ClientMessage::Members(_))))
+        Frame::parse(&decoder.next().expect("a good frame").expect("an answer")).expect("a good message")
     };
-    assert!(heard(new) && !heard(old));
+    assert!(matches!(first_frame(new), Frame::Client(ClientMessage::Welcome { version: 7, .. })));
+    assert!(
+        matches!(first_frame(old), Frame::Goodbye { reason } if reason.contains("upgrade the older program"))
+    );
+}
+
+#[test]
+fn the_goodbye_of_a_node_that_is_too_old_gets_the_remedy_once() {
+    let of_old_node = "it speaks versions 7 to 7 of the protocol, and this node none of them".into();
+    for text in [of_old_node, CloseReason::Version { theirs: (1, 6) }.to_string()] {
+        assert_eq!(CloseReason::Goodbye(text).to_string().matches("upgrade the older program").count(), 1);
+    }
 }
 
 #[test]
@@ -91,9 +95,9 @@ fn a_client_gets_the_status_of_its_node_unless_that_is_older() {
         matches!(told.revision_ages.of(told.last_applied.0), crate::types::Age::About(age) if age.as_secs() >= 1)
     );
 
-    cluster.client.questions.repeat_all(3);
+    cluster.client.questions.repeat_all(6);
     let refused = cluster.answer(Request::Status);
-    assert!(matches!(refused, Answer::Snapshot(Err(Error::Refused(Refusal::ByNode { .. })))), "{refused:?}");
+    assert!(matches!(refused, Answer::Snapshot(Err(Error::Refused(Refusal::NotYet { .. })))), "{refused:?}");
 }
 
 #[test]

@@ -108,20 +108,15 @@ impl Autopilot {
             && !self.has_successor_among_learners(node)
     }
 
-    /// Returns `true` if a member that ends gains nothing by waiting for its removal.
-    fn can_spare(&self, node: Facts<'_>, id: &NodeId, departure: Departure, is_temporary: bool) -> bool {
+    /// Returns `true` if this node, which ends, gains nothing by waiting for its removal.
+    fn can_be_spared(&self, node: Facts<'_>, departure: Departure) -> bool {
+        let id = &node.own.id;
         let Some(members) = node.members().filter(|members| !members.is_joint()) else { return false };
         let Some(discovery) = &self.discovery else {
             // No successor comes by itself, so it waits only for a removal that the other voters can commit.
             let others = members.seats.iter().filter(|seat| seat.id != *id);
-            let understands = |id: &NodeId| node.transport.version_of(id) >= Service::NoSuccessor.version();
             let linked = others.clone().filter(|seat| node.transport.is_linked(&seat.id)).count();
-            let lacks_majority = linked <= others.count() / 2;
-            let has_old_leader = node
-                .raft
-                .leader()
-                .is_some_and(|leader| node.transport.is_linked(leader) && !understands(leader));
-            return lacks_majority || has_old_leader;
+            return linked <= others.count() / 2;
         };
         let voters = Voters {
             wanted: discovery.voters,
@@ -136,7 +131,7 @@ impl Autopilot {
         };
         members.seat(id).is_some()
             && node.raft.has_living_leader()
-            && voters.can_spare(departure, is_temporary)
+            && voters.can_spare(departure, is_temporary(node))
     }
 
     /// Collects the facts that decide the next step of this node's handover.
@@ -160,7 +155,7 @@ impl Autopilot {
                 && node.now < ending.leases_end_by
                 && (!is_removed || observer.uplink().is_some()),
             is_free: is_removed || is_waiting || self.is_alone(node) || node.transport.original().is_some(),
-            can_be_spared: self.can_spare(node, &node.own.id, ending.handover.departure, is_temporary(node)),
+            can_be_spared: self.can_be_spared(node, ending.handover.departure),
             temporary: self.as_temporary_voter(node),
         }
     }
@@ -321,10 +316,7 @@ impl Autopilot {
             None if is_stopping => Notice { departure: Departure::End, since: node.now, is_overdue: false },
             None => return,
         };
-        // An earlier release removes a voter without a successor at once, or never.
-        let is_earlier_release = node.transport.version_of(peer) < Service::Overdue.version();
-        let leaves =
-            notice.departure == Departure::Leave || (is_earlier_release && is_temporary(node.facts()));
+        let leaves = notice.departure == Departure::Leave;
         node.transport.send_service(peer, Service::Ending { leaves }, &[]);
         if notice.is_overdue {
             node.transport.send_service(peer, Service::Overdue, &[]);
@@ -340,14 +332,6 @@ impl Autopilot {
             is_overdue: false,
         });
         self.check_at = Some(node.now);
-        // An earlier release leaves this decision to its leader.
-        if node.transport.version_of(peer) < Service::Overdue.version()
-            && !leaves
-            && node.raft.is_leader()
-            && self.can_spare(node.facts(), peer, departure, false)
-        {
-            node.transport.send_service(peer, Service::NoSuccessor, &[]);
-        }
     }
 
     /// Keeps a member that has ended from being admitted again by its last answer to a probe, and from being waited for.

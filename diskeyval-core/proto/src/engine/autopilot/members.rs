@@ -13,7 +13,6 @@ use crate::fleet::replicas::{Pace, Replica, Replicas};
 use crate::mutants::mutate;
 use crate::raft::Requester;
 use crate::small::SmallMap;
-use crate::transport::Service;
 use crate::types::{Address, EntryId, Index, Instant, Membership, NodeId, Seat, Term};
 
 /// The requester of the changes that the leader chooses itself. No request of the program has this number, so
@@ -189,22 +188,16 @@ impl Autopilot {
         } else {
             node.transport.priority_of(&id).unwrap_or(0)
         };
-        // A replica of an earlier release has run since before the rollout of this one.
+        // A member without discovery sends no introduction.
         let unknown = || Profile {
             uptime: replace_after,
             is_temporary: super::is_temporary(node),
             ..Profile::default()
         };
-        let mut profile = self.profile_of(node, &id).unwrap_or_else(unknown);
+        let profile = self.profile_of(node, &id).unwrap_or_else(unknown);
         let notice = self.notice_of(node, &id);
         let departure = notice.map(|notice| notice.departure);
         let is_overdue = notice.is_some_and(|notice| notice.is_overdue);
-        // A replica of a release before `Service::Overdue` would lose its leases with its learner slot.
-        let must_stay_member = (1..Service::Overdue.version()).contains(&node.transport.version_of(&id));
-        // Such a replica announces `End` only if its directory is persistent. Otherwise it leaves.
-        if must_stay_member && departure == Some(Departure::End) {
-            profile.is_temporary = false;
-        }
         let keeps_vote = notice.is_some_and(|notice| {
             is_voter
                 && notice.departure == Departure::End
@@ -224,7 +217,6 @@ impl Autopilot {
             departure,
             keeps_vote,
             is_overdue,
-            must_stay_member,
             is_absent,
             priority,
             profile,

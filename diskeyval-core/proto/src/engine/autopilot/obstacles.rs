@@ -122,6 +122,9 @@ impl Autopilot {
 
 /// Returns why a replica waits for a cluster that it has met. If that goes on, the text names a replica that has data.
 fn not_admitted(node: Facts<'_>, replicas: &Replicas) -> String {
+    if let Some(refusal) = node.transport.version_refusal() {
+        return format!("there is a cluster, and its leader has not admitted this node yet ({refusal})");
+    }
     let has_waited = Duration::from_millis(replicas.introduction(node.now).uptime)
         >= replicas.interval() * 2 * TRUST_INTERVALS;
     match replicas.preferred().find(|(_, replica)| replica.has_data() && has_waited) {

@@ -68,7 +68,7 @@ pub(super) struct Subscription {
     /// When the status is next requested.
     next_status_at: Instant,
     /// What this node last told the member about itself, such as its zone. A `Welcome` sets this to the empty
-    /// description, or to `None` if the member's release is too old to accept one.
+    /// description. `None` before the first one.
     sent_description: Option<Description>,
 }
 

@@ -38,14 +38,9 @@ impl PeerFacts {
         self.versions.remove(peer);
     }
 
-    /// Returns the version of a linked member. Earlier releases report only the version of their protocol.
-    pub(in crate::engine) fn version_of(&self, peer: &NodeId, transport: &Transport) -> Option<String> {
-        match (self.versions.get(peer), transport.version_of(peer)) {
-            (Some(version), _) => Some(version.to_string()),
-            (None, 1 | 2) => Some("0.1.0".into()),
-            (None, 3) => Some("0.1.1 or 0.1.2".into()),
-            (None, _) => None,
-        }
+    /// Returns the version of a linked member.
+    pub(in crate::engine) fn version_of(&self, peer: &NodeId) -> Option<String> {
+        self.versions.get(peer).map(ToString::to_string)
     }
 
     /// Returns `true` if it is time to check the lags, and then schedules the next check.
@@ -100,11 +95,10 @@ impl PeerFacts {
         transport: &Transport,
     ) -> Option<u64> {
         let own_lags = raft.lags();
-        let leader_reports_lags =
-            Service::Lags { lags: Vec::new() }.version() <= transport.version_of(raft.leader()?);
+        let is_leader_linked = transport.is_linked(raft.leader()?);
         let lags = match own_lags.as_deref() {
             Some(lags) => lags,
-            None if leader_reports_lags => self.lags_of_term(raft),
+            None if is_leader_linked => self.lags_of_term(raft),
             None => return None,
         };
         lags.iter().find(|(id, _)| id == member).map_or(Some(0), |(_, lag)| *lag)

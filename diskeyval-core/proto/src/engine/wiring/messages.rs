@@ -25,9 +25,6 @@ use crate::types::{
 /// The longest reason that a leader can give, in characters.
 const MAX_REASON_CHARS: usize = 2000;
 
-/// From this protocol version on, a leader fills in placeholders.
-const PLACEHOLDERS_VERSION: u16 = 5;
-
 /// Why a leader has not appended a write.
 enum NotAppended {
     Rejected(WriteRejection),
@@ -47,8 +44,6 @@ enum TooNew {
     Members(LevelError),
     /// The leader does not support the level.
     Leader(NodeId),
-    /// The leader is configured to keep the present level.
-    Held { by: NodeId },
 }
 
 impl fmt::Display for TooNew {
@@ -56,7 +51,6 @@ impl fmt::Display for TooNew {
         match self {
             TooNew::Members(why) => why.fmt(f),
             TooNew::Leader(leader) => write!(f, "{leader}, the leader, runs an older version"),
-            TooNew::Held { by } => write!(f, "`holdLevel` is set on the leader {by}"),
         }
     }
 }
@@ -104,8 +98,8 @@ impl Engine {
                     Ok(()) => return self.raft.mark_last_entry_awaited_by(from),
                     Err(NotAppended::Rejected(why)) => Service::Refused { seq, attempt, why },
                     Err(NotAppended::TooNew(why)) => Service::TooNew { seq, attempt, why: why.to_string() },
-                    Err(NotAppended::OverQuota(over)) => {
-                        out_of_memory((seq, attempt), over, self.transport.version_of(from))
+                    Err(NotAppended::OverQuota(OverQuota { used, quota, member })) => {
+                        Service::OutOfMemory { seq, attempt, used, quota, member }
                     }
                 };
                 self.transport.send_service(from, refused, &[]);
@@ -165,7 +159,7 @@ impl Engine {
             }
             Service::Roster(roster) => self.rosters.record_roster(from, roster),
             Service::Init(intent) => self.on_peer_intent(from, intent),
-            Service::NoSuccessor => {}
+            Service::Unused => {}
             Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
             Service::Echo => self.slow_leaders.on_echo(from, self.now),
             Service::Complaint(complaint) => self.slow_leaders.on_complaint(parts!(self), from, complaint),
@@ -263,11 +257,7 @@ impl Engine {
         }
         let mut placeholder = None;
         if let Content::Batch(operations) = &mut write.content {
-            if let Some(found) = operations.placeholder()
-                && self.transport.highest_version() >= PLACEHOLDERS_VERSION
-            {
-                placeholder = Some(found);
-            }
+            placeholder = operations.placeholder();
             operations.time =
                 self.state.clock.stamp(&self.raft, &self.state.kv).ok_or(WriteRejection::NotLeader)?;
         }
@@ -281,9 +271,6 @@ impl Engine {
         self.state.quota.check(&write.content, &self.raft, &self.state.kv).map_err(NotAppended::OverQuota)?;
         // This comes last: a write that is refused for another reason must not upgrade the cluster.
         let level = write.content.level();
-        if self.settings.holds_level && level > self.raft.log().level() {
-            return Err(NotAppended::TooNew(TooNew::Held { by: self.own.id.clone() }));
-        }
         if self.transport.highest_version() < level.protocol() {
             return Err(NotAppended::TooNew(TooNew::Leader(self.own.id.clone())));
         }
@@ -613,13 +600,4 @@ impl Engine {
         self.requests.set_full_disks(self.raft.full_disks());
         self.effects.push_back(Effect::Event(Event::DiskFull { node, is_full }));
     }
-}
-
-/// Returns the refusal for a quota, in a message that a node of this protocol version can decode.
-fn out_of_memory((seq, attempt): (u64, u32), over: OverQuota, version: u16) -> Service {
-    let OverQuota { used, quota, member } = over.clone();
-    let exact = Service::OutOfMemory { seq, attempt, used, quota, member };
-    let as_text = Service::TooNew { seq, attempt, why: Refusal::from(over).to_string() };
-    let known = [exact, as_text].into_iter().find(|service| service.version() <= version);
-    known.unwrap_or(Service::Refused { seq, attempt, why: WriteRejection::LogFull })
 }

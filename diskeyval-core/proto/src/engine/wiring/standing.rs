@@ -269,7 +269,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
             quota_bytes: engine.state.quota.of_peer(peer.id),
             matched: progress.map(|progress| progress.matched),
             heard: progress.and_then(|progress| progress.last_contact).map(|at| engine.now.since(at)),
-            version: engine.peer_facts.version_of(peer.id, &engine.transport),
+            version: engine.peer_facts.version_of(peer.id),
             lag: lag(peer.id, part(configuration, peer.id)),
             snapshot_bytes: engine.snapshots.bytes_sent_to(peer.id),
             zone: engine.autopilot.zone_of(engine.facts(), peer.id),

@@ -272,7 +272,7 @@ fn a_rotation_is_a_problem_once_it_stands_still_and_names_its_replicas() {
     status.observers.push(observer.into_observer(crate::NodeId::new("n-9").expect("an id")));
     assert_eq!(problems(&status), []);
     status.activity.are_secrets_settled = true;
-    let at_client = crate::transport::ClientReply::of_status(status.clone(), 6).status().expect("a status");
+    let at_client = crate::transport::ClientReply::of_status(status.clone()).status().expect("a status");
     assert!(problems(&at_client)[0].text.contains("since n-9 on web still trusts more"));
     status.observers[0].secrets.pop();
     assert_eq!(problems(&status), []);

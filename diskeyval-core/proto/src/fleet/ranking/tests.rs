@@ -14,7 +14,7 @@ fn profile(marks: &str) -> Profile {
 }
 
 /// Capitals are voters, and the first one leads. After the id, a digit is the zone and a letter the machine. `%` is temporary, `*` is
-/// new, `^` has priority, `=` is of an earlier release, `?` is silent, `#` is unfit, `<` lags, `~` is catching up, and `-` is absent.
+/// new, `^` has priority, `?` is silent, `#` is unfit, `<` lags, `~` is catching up, and `-` is absent.
 /// `.` is ending, `,` has just begun to end, `:` is overdue, and `!` is leaving. Newcomers follow a `|`.
 pub(in crate::fleet) fn roles(text: &str) -> Roles {
     let (members, newcomers) = text.split_once('|').unwrap_or((text, ""));
@@ -40,7 +40,6 @@ pub(in crate::fleet) fn roles(text: &str) -> Roles {
             departure: departures.iter().find(|(mark, _)| marks.contains(*mark)).map(|&(_, value)| value),
             keeps_vote: marks.contains(','),
             is_overdue: marks.contains(':'),
-            must_stay_member: marks.contains('='),
             is_absent: marks.contains('-'),
             priority: marks.contains('^').into(),
             profile: profile(marks),
@@ -145,7 +144,7 @@ fn machines_count_after_zones() {
     check(&[
         ("Am Bm Cn dm eo", "moves the vote of B to e on the machine o"),
         ("Am Bm Cn dn", ""),
-        ("Am Bm Cn d=", ""),
+        ("Am Bm Cn d", ""),
         ("A1m B2m C3m d1n", "moves the vote of A to d on the machine n"),
         ("Am Bn Co. dm eo", "replaces the voter C (it is ending) by e"),
     ]);
@@ -171,7 +170,6 @@ fn the_worst_learner_yields_only_to_a_replica_that_should_vote() {
         ("A1 B1 C2 d1 e1 f1 g1 h1 i2 | x1", "admits x at host:1 as a learner"),
         ("A1 B1 C2 d1 e1 f1 g1 h1 i2 | x1 y3", "admits y at host:1 as a learner"),
         ("A1 B1 C2 d1 e1 f1 g1 h1 i2 j2 | x1 y3", &yields("h")),
-        ("A1 B1 C2 d1 e1 f1 g1 h1= i2 j2 | y3", &yields("g")),
         ("A1 B1 C2 d1 e1 f1 g1 h1 i2 j2 | x2 y3* z3#", ""),
         ("A1 B1 C2 d1 e1 f1 g1 h1 i2 j3~ | y3", ""),
         ("A% B% C% d% e% f% g% h% i% j% | x% y*", &yields("j")),

@@ -1,4 +1,4 @@
-//! Files of each version of both formats. If a test here fails, the format has changed: give it a new version.
+//! Files of both formats. If a test here fails, the format has changed: give it a new version.
 
 use std::boxed::Box;
 
@@ -13,8 +13,8 @@ use crate::types::{
     MemberChange, Op, OpId, Outcome, Position, Ticket,
 };
 
-/// Returns an input of each kind that a version has, and a request of each kind.
-fn inputs(version: u16) -> Vec<Input> {
+/// Returns an input of each kind, and a request of each kind.
+fn inputs() -> Vec<Input> {
     let (conn, dial, op, key, read) = (ConnId(1), DialId(2), OpId(3), Bytes::from("key"), Read::Lease);
     let hex = include_str!("../../../tests/golden/backup.hex").lines().map(|line| &line[10..49]);
     let digits: Vec<u32> = hex.flat_map(str::chars).filter_map(|digit| digit.to_digit(16)).collect();
@@ -73,58 +73,54 @@ fn inputs(version: u16) -> Vec<Input> {
     ];
     let ask =
         |(ticket, request)| Input::Ask { ticket: Ticket(ticket), request, budget: Duration::from_secs(2) };
-    let dropped = (version >= 2).then_some(Input::Dropped { ticket: Ticket(1) });
+    let dropped = [Input::Dropped { ticket: Ticket(1) }];
     let usage = crate::types::MemoryUsage { resident_bytes: 1, cgroup_bytes: Some(2), available_bytes: 3 };
     let (ttl, link) = (Duration::from_secs(1), crate::types::ChainLink { chain: 2, position: 1 });
     let entry =
         crate::io::LockEntry { handle: 5, ttl, queue: "q".into(), name: "n".into(), only_if_free: true };
     let chained =
         Batch::from(Op::set("k", "v")).with_placeholder(crate::types::Placeholder::Predecessor(link));
-    let third = [
+    let backup = Box::new(crate::internal::fixtures::empty_backup(crate::types::Term(3)));
+    let further = [
         Input::Memory(usage),
         ask((99, Request::LookUp(vec!["k".into()], read))),
         ask((100, Request::Lock(entry.into()))),
         ask((101, Request::Unlock(5, "k".into(), 6))),
         ask((102, Request::Batch(chained))),
+        ask((103, Request::SpareLeases(vec![5, 6]))),
+        ask((104, Request::OwnAddress("h:1".parse().ok()))),
+        Input::Volume(7),
+        Input::Date(ttl),
+        Input::Secrets(["s".into()].into()),
+        Input::MemoryLimit(8),
+        ask((105, Request::Init)),
+        ask((106, Request::InitFrom { backup })),
     ];
-    let backup = Box::new(crate::internal::fixtures::empty_backup(crate::types::Term(3)));
-    let inits = [ask((105, Request::Init)), ask((106, Request::InitFrom { backup }))];
-    others
-        .into_iter()
-        .chain((1..).zip(requests).map(ask))
-        .chain(dropped)
-        .chain(third.into_iter().filter(|_| version >= 3))
-        .chain((version >= 4).then(|| ask((103, Request::SpareLeases(vec![5, 6])))))
-        .chain((version >= 4).then(|| ask((104, Request::OwnAddress("h:1".parse().ok())))))
-        .chain(
-            [Input::Volume(7), Input::Date(ttl), Input::Secrets(["s".into()].into())]
-                .into_iter()
-                .filter(|_| version >= 4),
-        )
-        .chain((version >= 6).then_some(Input::MemoryLimit(8)))
-        .chain(inits.into_iter().filter(|_| version >= 7))
-        .collect()
+    others.into_iter().chain((1..).zip(requests).map(ask)).chain(dropped).chain(further).collect()
 }
 
-fn settings_of(version: u16) -> Settings {
+fn recorded_settings() -> Settings {
     let mut settings = settings();
-    settings.bootstraps = version < 7;
-    if version >= 5 {
-        settings.discovery = Config::discover("nodes:8050").expect("a name").discovery;
-        settings.discovery.iter_mut().for_each(|it| it.stop_grace = Some(Duration::from_secs(60)));
-    }
-    if version >= 6 {
-        settings.given_limits = Some(settings.limits.clone());
-    }
+    settings.bootstraps = false;
+    settings.discovery = Config::discover("nodes:8050").expect("a name").discovery;
+    settings.discovery.iter_mut().for_each(|it| it.stop_grace = Some(Duration::from_secs(60)));
+    settings.given_limits = Some(settings.limits.clone());
     settings
 }
 
 #[test]
-fn full_recordings_of_each_version_are_written_and_read_as_ever() {
-    (1..=FULL_VERSION).for_each(full_recording_is_as_ever);
+fn a_full_recording_of_the_release_before_is_refused_with_the_remedy() {
+    let (_, mut file) = FullRecorder::new(&recorded_settings(), &Seed::from_u64(1));
+    file[8..10].copy_from_slice(&(FULL_VERSION - 1).to_le_bytes());
+    let why = replayed(&file).expect_err("another version").to_string();
+    assert_eq!(
+        why,
+        "it has version 6, and this program reads version 7: use the program that has written it"
+    );
 }
 
-fn full_recording_is_as_ever(version: u16) {
+#[test]
+fn full_recordings_are_written_and_read_as_ever() {
     let (conn, file, bytes) = (ConnId(1), FileName::Segment(1), Bytes::from("bytes"));
     let effects = [
         Effect::Send { conn, bytes: bytes.clone() },
@@ -134,30 +130,30 @@ fn full_recording_is_as_ever(version: u16) {
         Effect::Event(Event::Admitted),
         Effect::Halt { fault: Fault::Superseded },
     ];
-    let (mut recorder, mut present) = FullRecorder::new(&settings_of(version), &Seed::from_u64(1));
+    let (mut recorder, mut present) = FullRecorder::new(&recorded_settings(), &Seed::from_u64(1));
     recorder.turn(
         Instant::from_nanos(1_234_567),
-        &inputs(version),
+        &inputs(),
         &effects,
         &Engine::open(settings(), Seed::from_u64(1)),
     );
     let turn = recorder.finish();
     pack(&turn, &mut present);
-    let file = golden(&format!("recording-{version}.full"), || present);
+    let file = golden(&format!("recording-{FULL_VERSION}.full"), || present);
 
     let bytes = plain(Format::Full, &file);
     let (start, mut rest) = postcard::take_from_bytes::<Record<'_>>(&bytes).expect("a record");
     assert!(matches!(start, Record::Start(_)));
     assert_eq!(rest, turn);
     let recording = open(&file).expect("a recording");
-    assert_eq!(format!("{:?}", recording.settings()), format!("{:?}", settings_of(version)));
+    assert_eq!(format!("{:?}", recording.settings()), format!("{:?}", recorded_settings()));
     let records = core::iter::from_fn(|| {
         let (record, after) = postcard::take_from_bytes::<Record<'_>>(rest).ok()?;
         rest = after;
         Some(record)
     });
     let read: Vec<Input> = records.filter_map(Record::into_input).collect();
-    assert_eq!(format!("{read:?}"), format!("{:?}", inputs(version)));
+    assert_eq!(format!("{read:?}"), format!("{:?}", inputs()));
 }
 
 #[test]

@@ -5,12 +5,14 @@ use std::string::{String, ToString};
 use std::vec;
 use std::vec::Vec;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use core::time::Duration;
 
 use super::World;
 use crate::inspect::Ear;
 use crate::io::Input;
+use crate::transport::Service;
+use crate::transport::wire::write_service;
 use crate::types::{CloseReason, ConnId, DialError, DialId};
 
 impl World {
@@ -61,6 +63,17 @@ impl World {
         } else {
             self.held.remove(&pair);
         }
+    }
+
+    pub(crate) fn refuse_as_too_new(&mut self, leader: &str, node: &str, seq: u64, attempt: u32) {
+        let (conn, _) = self.conns(node).into_iter().find(|(_, to)| to == leader).expect("a link");
+        let mut bytes = BytesMut::new();
+        let why = "a membership change is in progress".into();
+        write_service(&mut bytes, Service::TooNew { seq, attempt, why }, &[]);
+        let bytes = bytes.freeze();
+        self.say_frames(leader, node, bytes.clone(), "->");
+        self.process(node).inbox.push(Input::Received { conn, bytes });
+        self.run();
     }
 
     /// Breaks a connection. Both ends notice it, and messages in transit are lost.

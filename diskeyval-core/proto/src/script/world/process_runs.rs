@@ -43,7 +43,6 @@ impl World {
                 "max_key" => config.limits.max_key = *value,
                 "applies_later" => applies_later = *value > 0,
                 "bootstrap" => config.bootstrap = *value > 0,
-                "hold_level" => config.hold_level = *value > 0,
                 "election_timeout" => config.election_timeout = Duration::from_millis(*value as u64),
                 "heartbeat" => config.heartbeat = Duration::from_millis(*value as u64),
                 "rpc_timeout" => config.rpc_timeout = Duration::from_millis(*value as u64),

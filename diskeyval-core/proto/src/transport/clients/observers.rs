@@ -9,8 +9,9 @@ use bytes::{Bytes, BytesMut};
 
 use super::{ClientLink, ClientLinks, MOST_UNSENT};
 use crate::fleet::replicas::MAX_ADDRESSES;
+use crate::identity::Identity;
 use crate::transport::Transport;
-use crate::transport::client_wire::{ClientMessage, OBSERVERS};
+use crate::transport::client_wire::ClientMessage;
 use crate::transport::wire::write_client;
 use crate::types::entry::write_batch;
 use crate::types::{ClientKey, CloseReason, ClusterId, ConnId, Description, Index, NodeId, Term};
@@ -121,9 +122,11 @@ impl Transport {
         cluster: ClusterId,
         after: Index,
     ) -> Result<(), CloseReason> {
-        if self.replicas.is_none() || !self.has_probe_details() || versions.1 < OBSERVERS {
+        if self.replicas.is_none() {
             return Err(CloseReason::NotAMember);
         }
+        let Some(who) = self.links.get(&conn).map(|link| link.who.clone()) else { return Ok(()) };
+        let version = self.common_version(Identity::Node(who), versions)?;
         self.clients.observers.refusal.clone().map_or(Ok(()), Err)?;
         if let Some(ours) = self.hello.cluster.filter(|ours| *ours != cluster) {
             return Err(CloseReason::OtherCluster { theirs: cluster, ours });
@@ -137,7 +140,7 @@ impl Transport {
             ClientLink { decoder: link.cutter, feed, ..ClientLink::new(&link.who.to_string(), self.now) };
         self.clients.links.insert(conn, link);
         self.clients.observers.are_any = true;
-        if let Err(why) = self.welcome(conn, versions, ClientKey::OBSERVERS) {
+        if let Err(why) = self.welcome(conn, version, ClientKey::OBSERVERS) {
             self.close_client(conn, why);
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Placeholders: revisions in a batch that only the leader knows.
 //!
 //! The leader fills them in as it appends the batch, so the log has only ordinary operations. A placeholder is revision 0, which no key
-//! and no lease has. So if an older leader leaves it as it is, the operation does not match, and the writer takes the slower way.
+//! and no lease has. So if the leader cannot fill it in, the operation does not match, and the writer takes the slower way.
 
 use alloc::vec::Vec;
 use core::time::Duration;

@@ -31,9 +31,6 @@ pub enum CloseReason {
     NotANode,
     /// This node serves no clients now: it is not admitted, or has known no leader for an election timeout.
     NotServing,
-    /// The node runs an earlier release, which does not end the session of a client's former process
-    /// ([`ClientConfig::instance`](crate::ClientConfig::instance)).
-    NoInstances,
     /// Too many clients are connected.
     ManyClients {
         /// The limit, `maxClients`.
@@ -70,7 +67,7 @@ pub enum CloseReason {
         /// Incarnation of that process.
         holder: Incarnation,
     },
-    /// The two nodes have no protocol version in common.
+    /// The two ends have no protocol version in common.
     Version {
         /// Lowest and highest version of the peer.
         theirs: (u16, u16),
@@ -146,6 +143,10 @@ impl CloseReason {
 const SUPERSEDED: &str = "another life of it was given its seat meanwhile";
 const REPLACED: &str = "another connection to the same node is kept";
 
+/// Every release says this of a version. An older one then names no remedy.
+const NO_COMMON_VERSION: &str = "of the protocol, and this node none of them";
+const HOW_TO_UPGRADE: &str = "upgrade the older program. Nodes before 0.1.7 must go to 0.1.7 first, or all be stopped and upgraded together";
+
 impl fmt::Display for CloseReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -167,9 +168,6 @@ impl fmt::Display for CloseReason {
                 "there is no cluster until an operator brings its volumes back, restores a backup, or runs `diskeyval ctl init` for a \
                 new one; {}",
                 CloseReason::NotServing
-            ),
-            CloseReason::NoInstances => f.write_str(
-                "the node runs an earlier release, which cannot end the session of the former process of this instance: upgrade it",
             ),
             CloseReason::ManyClients { limit } => {
                 write!(f, "{limit} clients are connected, and no more are let in (maxClients)")
@@ -201,7 +199,7 @@ impl fmt::Display for CloseReason {
                 write!(f, "its name is in use by a living process (incarnation {holder})")
             }
             CloseReason::Version { theirs } => {
-                write!(f, "it speaks versions {} to {} of the protocol, and this node none of them", theirs.0, theirs.1)
+                write!(f, "it speaks versions {} to {} {NO_COMMON_VERSION}: {HOW_TO_UPGRADE}", theirs.0, theirs.1)
             }
             CloseReason::Removed => f.write_str("it was removed from this cluster"),
             CloseReason::Superseded => f.write_str(SUPERSEDED),
@@ -228,10 +226,11 @@ impl fmt::Display for CloseReason {
             CloseReason::NotReading => f.write_str("it does not read what is sent to it"),
             CloseReason::Starting => f.write_str("the node is only just starting"),
             CloseReason::Stopping => f.write_str("the node stops"),
+            CloseReason::Goodbye(why) if why.ends_with(NO_COMMON_VERSION) => write!(f, "it closed: {why}: {HOW_TO_UPGRADE}"),
             CloseReason::Goodbye(why) => write!(f, "it closed: {why}"),
             // A client wraps the reason of its adapter.
-CloseReason::Broken(why) if why.starts_with("the connection broke") => f.write_str(why),
-CloseReason::Broken(why) => write!(f, "the connection broke: {why}"),
+            CloseReason::Broken(why) if why.starts_with("the connection broke") => f.write_str(why),
+            CloseReason::Broken(why) => write!(f, "the connection broke: {why}"),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::ffi::OsString;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use diskeyval_host::options::{NodeOption, values, variables};
+use diskeyval_host::options::{NodeOption, REMOVED, values, variables};
 
 /// The subcommands whose options describe a node or the way to it. `demo --data` must not get the directory of a real node.
 const SUBCOMMANDS: [&str; 5] = ["node", "ctl", "client", "restore", "recover"];
@@ -48,7 +48,9 @@ pub(super) fn add(
         let Some(long) = arg.get_long().filter(|long| !NEVER.contains(long) && *long != "help") else {
             continue;
         };
-        if name == "node" && NodeOption::all().any(|option| option.name() == long) {
+        let mut of_node =
+            NodeOption::all().map(NodeOption::name).chain(REMOVED.iter().map(|removed| removed.flag));
+        if name == "node" && of_node.any(|option| option == long) {
             continue;
         }
         let variable_name = variables::name_of(long);
@@ -134,7 +136,10 @@ mod tests {
             .iter()
             .filter_map(|name| command.find_subcommand(name))
             .flat_map(Command::get_arguments);
-        for long in options.filter_map(Arg::get_long).filter(|long| !NEVER.contains(long) && *long != "help")
+        let is_removed = |long| REMOVED.iter().any(|removed| removed.flag == long);
+        for long in options
+            .filter_map(Arg::get_long)
+            .filter(|long| !NEVER.contains(long) && *long != "help" && !is_removed(*long))
         {
             assert_eq!(variables::Variables::of([(variables::name_of(long), "1")]).warnings(), [""; 0]);
             assert!(!long.split('-').any(|word| ["port", "service", "lock"].contains(&word)), "--{long}");

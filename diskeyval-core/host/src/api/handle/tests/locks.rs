@@ -65,18 +65,14 @@ fn a_handover_costs_the_same_with_700_waiters_as_with_20() {
 /// A process in a queue.
 #[allow(clippy::large_enum_variant, reason = "a test has few")]
 enum Queued {
-    /// Of an earlier release: it looks at the whole queue.
+    /// It was granted its lease earlier, enters by a second write, and looks at the whole queue.
     Earlier(Lease, LockPlace),
     Present(Waiter),
 }
 
 #[test]
-fn processes_of_both_releases_get_a_lock_in_the_order_of_their_entries() {
-    [true, false].into_iter().for_each(mix_releases);
-}
-
-fn mix_releases(is_leader_earlier: bool) {
-    let mut world = World::of_protocol(is_leader_earlier.then_some(4), |_| ());
+fn processes_get_a_lock_in_the_order_of_their_entries_and_not_of_their_leases() {
+    let mut world = World::new(|_| ());
     let (earlier, present) = (world.process(), world.process());
     let mut early: Vec<Lease> =
         (0..40).map(|_| world.run_alone(earlier.lease(TTL)).expect("granted")).collect();
@@ -94,7 +90,7 @@ fn mix_releases(is_leader_earlier: bool) {
         let late = world.run_alone(earlier.lease(TTL)).expect("granted");
         let mut overtaking = [late, early.remove(0), early.pop().expect("enough")];
         overtaking.rotate_left(round % 3);
-        let place = queue.len() + if is_leader_earlier { overtaking.len() } else { 0 };
+        let place = queue.len();
         queue.extend(overtaking.map(|lease| enter(&mut world, lease)));
         queue.insert(place, Queued::Present(waiter));
         world.settle();

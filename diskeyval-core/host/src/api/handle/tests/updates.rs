@@ -74,16 +74,6 @@ fn a_late_update_sends_nothing_that_the_first_of_its_process_has_outdated() {
 }
 
 #[test]
-fn an_older_leader_gets_few_updates_that_it_cannot_chain() {
-    let mut world = World::of_protocol(Some(4), |_| ());
-    let handle = world.process();
-    let begun = (0..64).map(|_| count(&mut world, &handle, |_| Ok(0))).collect();
-    let (results, _, entries) = finish(&mut world, begun);
-    assert_eq!(results, all_in_order(64));
-    assert!(entries <= 3 * 64, "{entries}");
-}
-
-#[test]
 fn no_error_comes_from_a_value_that_is_never_stored() {
     let mut world = World::new(|limits| limits.max_value = 100);
     let (handle, other) = (world.process(), world.process());

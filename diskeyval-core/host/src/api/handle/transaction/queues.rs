@@ -7,7 +7,7 @@
 //! 3. A transaction joins only a chain that began from a state at least as new as its own linearizable read.
 //! 4. A chain takes no more transactions once one of them has ended. The next chain begins when all have ended, perhaps after a pause
 //!    (`pauses.rs`). A transaction that has failed keeps its place.
-//! 5. A link can fail without a conflict: it is refused, or an older leader applies only the first link. The next chain then has
+//! 5. A link can fail without a conflict: it is refused, or the leader does not know the link before it. The next chain then has
 //!    only two links.
 
 use std::collections::{BTreeMap, BTreeSet};

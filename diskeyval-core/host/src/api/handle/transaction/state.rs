@@ -188,12 +188,7 @@ impl Reader {
         while !left.is_empty() {
             let (read, needed) = (self.next_read(), left.len());
             left.append(&mut optional);
-            let answer = match handle.ask(Request::LookUp(left.clone(), read), answered!(LookedUp)).await {
-                Err(Error::Refused(Refusal::NotYet { .. })) => {
-                    return fetch_each(handle, &left[..needed], read, fetched).await;
-                }
-                answer => answer?,
-            };
+            let answer = handle.ask(Request::LookUp(left.clone(), read), answered!(LookedUp)).await?;
             let mut lookups = answer.keys.into_iter();
             for (place, key) in mem::take(&mut left).into_iter().enumerate() {
                 match lookups.next() {
@@ -205,17 +200,4 @@ impl Reader {
         }
         Ok(())
     }
-}
-
-/// Fetches keys from a node of 0.1.3 or earlier, which takes one request for each.
-async fn fetch_each(handle: &Handle, keys: &[Bytes], read: Read, fetched: &mut Fetched) -> Result<(), Error> {
-    let ask = |key: &Bytes| {
-        handle.ask(Request::ViewOf { range: KeyRange::one(key.clone()), read }, answered!(Viewed))
-    };
-    let answers: Vec<_> = keys.iter().map(ask).collect();
-    for (key, answer) in keys.iter().zip(answers) {
-        let view = answer.await?;
-        fetched.add(key.clone(), view.find(key).map(Found::to_versioned), view.revision());
-    }
-    Ok(())
 }

@@ -7,7 +7,6 @@ use super::{NodeParts, Subscription};
 use crate::engine::observer::backlog::Backlog;
 use crate::kv::Snapshot;
 use crate::transport::ClientMessage;
-use crate::transport::client_wire::DESCRIBE_VERSION;
 use crate::types::entry::read_batch;
 use crate::types::{CloseReason, ConnId, Description, Index, Payload};
 
@@ -68,9 +67,9 @@ impl Subscription {
         node: &mut NodeParts<'_>,
     ) -> Result<(), CloseReason> {
         match message {
-            ClientMessage::Welcome { cluster, members, version } if cluster == self.cluster => {
-                // A member that accepts descriptions begins with an empty one.
-                self.sent_description = (version >= DESCRIBE_VERSION).then(Description::default);
+            ClientMessage::Welcome { cluster, members, .. } if cluster == self.cluster => {
+                // A member begins with an empty description.
+                self.sent_description = Some(Description::default());
                 self.backlog = Backlog::after(self.feed_start.after());
                 self.caught_up = None;
                 self.next_status_at = node.now;

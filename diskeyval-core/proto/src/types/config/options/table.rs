@@ -108,8 +108,6 @@ pub static OPTIONS: &[(&str, &[NodeOption])] = options! { |config, text|
             => config.max_clock_drift = Some(number(text)?);
         "compact-every SIZE": "The least growth of the log between two snapshots [default: 64Mi]"
             => config.persistence.as_mut().ok_or(Needs("data"))?.compact_every = bytes(text)?;
-        "hold-level": "Keep the level of the log, so that a downgrade stays possible. Give it to all nodes"
-            => config.hold_level = true;
         "record DIR": "Write a full recording, with keys and values and without a size limit"
             => config.record = Some(text.into());
     }

@@ -148,11 +148,4 @@ pub(super) fn batches_that_are_refused(fixture: &Fixture<'_>) {
     assert_eq!(refused(node.batch([Op::set("k", "v"), Op::set("l", "v".repeat(1001))])), over_value);
     assert_eq!(value(&node, "k"), None);
     node.end();
-
-    let node = fixture.alone_with(|config| config.hold_level = true);
-    let error = node.batch(Op::set("k", "v")).expect_err("the level is held");
-    let Error::Refused(Refusal::NotYet { why }) = &error else { panic!("{error}") };
-    assert!(why.contains("holdLevel"), "{why}");
-    node.set("k", "v").expect("other writes are committed");
-    node.end();
 }
