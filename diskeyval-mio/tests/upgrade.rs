@@ -219,6 +219,44 @@ fn thirteen_replicas_are_upgraded_under_load_and_go_back() {
     }
 }
 
+/// One voter takes seven learners, so the ninth replica is an observer.
+#[test]
+fn an_observer_of_each_release_works_with_members_of_the_other() {
+    let old = Cluster::new().old;
+    for (of_members, of_observer) in [(&old[..], NEW), (NEW, &old)] {
+        let (dir, names) = (Scratch::new(), ports::<9>().map(|port| format!("127.0.0.1:{port}")));
+        std::fs::write(dir.file("secret"), run(&["secret"]).stdout).expect("a file");
+        let start = |program: &str, which: usize| {
+            let mut command = Command::new(program);
+            command.args([
+                "node",
+                "--discover",
+                &names.join(","),
+                "--listen",
+                &names[which],
+                "--voters",
+                "1",
+            ]);
+            command.args(["--founding-grace-ms", "300", "--secret-file", &dir.file("secret")]);
+            Node::of(
+                command.args(["--data", &dir.file(&which.to_string())]).env("DISKEYVAL_BOOTSTRAP", "true"),
+            )
+        };
+        let mut members: Vec<Node> = (0..8).map(|which| start(of_members, which)).collect();
+        members[0].set("k", "v");
+        until("all are members", || {
+            members[0].json("status")["members"].as_array().is_some_and(|all| all.len() == 8)
+        });
+        members.iter_mut().for_each(|member| until("it serves", || member.ask("get k") == "value v"));
+
+        let mut observer = start(of_observer, 8);
+        until("it has the data", || observer.ask("getlocal k") == "value v");
+        assert_eq!(observer.json("status")["standing"]["is"], "observer");
+        observer.set("by-observer", "1");
+        assert_eq!(members[7].ask("get by-observer"), "value 1");
+    }
+}
+
 #[test]
 fn old_nodes_serve_a_new_client_with_a_prefix() {
     let cluster = Cluster::new();
@@ -307,6 +345,9 @@ fn fixed_members_are_upgraded_under_load_and_go_back() {
         node.quits();
         *node = cluster.start(Path::new(&cluster.old), which);
         until("it serves again", || node.is_member() && node.ask("get by-old-client") == "value 1");
+        for program in [NEW, &cluster.old] {
+            assert_eq!(cluster.ask_from_outside(program, &["get", "by-new-client"]), "value 1");
+        }
     }
     for node in &mut nodes {
         until("it serves", || node.ask("get by-old-client") == "value 1");

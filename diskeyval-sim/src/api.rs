@@ -1,8 +1,6 @@
 //! Simulations of the programs of users.
 
 pub mod builder;
-#[doc(hidden)]
-pub mod replicas;
 #[cfg(feature = "proptest")]
 pub mod strategies;
 pub mod testing;

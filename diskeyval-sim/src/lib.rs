@@ -32,36 +32,59 @@ mod search;
 #[cfg(feature = "testing")]
 mod api;
 
-#[cfg(feature = "testing")]
-#[doc(hidden)]
-pub use api::replicas;
 #[cfg(feature = "proptest")]
 pub use api::strategies;
 pub use diskeyval_checker::history::History;
 pub use diskeyval_checker::report::{Report, check};
-pub use diskeyval_checker::{history, linear, lines, report};
-#[cfg(feature = "processes")]
-#[doc(hidden)]
-pub use diskeyval_conformance::processes;
-#[cfg(feature = "conformance")]
-#[doc(hidden)]
-pub use diskeyval_conformance::{api_methods, tests_of};
+pub use diskeyval_checker::{history, lines, report};
 #[cfg(feature = "conformance")]
 pub use diskeyval_conformance::{conformance, disk_tests, socket_tests};
 #[cfg(feature = "testing")]
-#[doc(hidden)]
-pub use scenario::costs;
-#[cfg(any(feature = "testing", feature = "processes"))]
-pub use schedule::choice;
-#[cfg(feature = "timeline")]
-pub use trace::{notes, picture, timeline};
-#[cfg(feature = "testing")]
 pub use {
     api::{builder, builder::Sim, testing, testing::test},
-    rules::invariants,
-    scenario::{recordings, run},
-    schedule::{draw, faults, plan},
-    search::{explore, hunt, images, shrink},
-    trace::{coverage, observe},
-    workload::{procedures, program},
+    schedule::{faults, plan},
+    trace::observe,
+    workload::program,
 };
+
+/// The source of the random choices of a plan: a seed, or the bytes of a fuzzer.
+#[cfg(any(feature = "testing", feature = "processes"))]
+pub mod choice {
+    pub use crate::schedule::choice::Choices;
+}
+
+/// Draws plans.
+#[cfg(feature = "testing")]
+pub mod draw {
+    pub use crate::schedule::draw::{Wishes, draw};
+}
+
+/// Runs a plan: a fault phase, then a recovery phase in which a majority must make progress.
+#[cfg(feature = "testing")]
+pub mod run {
+    pub use crate::scenario::run::{Ran, Wanted, run, run_watched};
+}
+
+/// What the commands and the tests of this project need. It may change in any release.
+#[doc(hidden)]
+pub mod internal {
+    pub use diskeyval_checker::linear;
+    #[cfg(feature = "conformance")]
+    pub use diskeyval_conformance::api_methods;
+    #[cfg(feature = "processes")]
+    pub use diskeyval_conformance::processes;
+
+    #[cfg(any(feature = "testing", feature = "processes"))]
+    pub use crate::schedule::choice;
+    #[cfg(feature = "timeline")]
+    pub use crate::trace::{notes, picture, timeline};
+    #[cfg(feature = "testing")]
+    pub use crate::{
+        rules::invariants,
+        scenario::{costs, recordings, run},
+        schedule::draw,
+        search::{explore, hunt, images, shrink},
+        trace::coverage,
+        workload::procedures,
+    };
+}

@@ -1,7 +1,7 @@
 //! Parses any text as a history, and checks it.
 
 use diskeyval_sim::history::History;
-use diskeyval_sim::linear::Budget;
+use diskeyval_sim::internal::linear::Budget;
 use diskeyval_sim::lines::{parse_line, read, to_line};
 use diskeyval_sim::report::check_within;
 

@@ -1,7 +1,7 @@
 //! Reads any content as a flight recording, and makes its timeline.
 
 use diskeyval_core::record::{FLIGHT_VERSION, FlightRecording, pack};
-use diskeyval_sim::timeline::Timeline;
+use diskeyval_sim::internal::timeline::Timeline;
 
 /// The input is the content before it is compressed: a fuzzer would get no checksum right.
 pub fn run(bytes: &[u8]) {

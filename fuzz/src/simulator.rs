@@ -4,8 +4,8 @@ use core::time::Duration;
 
 use diskeyval_sim::choice::Choices;
 use diskeyval_sim::draw::{Wishes, draw};
+use diskeyval_sim::internal::run::{Wanted, run as run_plan};
 use diskeyval_sim::plan::text::write;
-use diskeyval_sim::run::{Wanted, run as run_plan};
 
 /// The length of the fault phase. It is short, so that there are many runs; but half of the plans leave the
 /// cluster undisturbed for two seconds.

@@ -52,6 +52,12 @@ macro_rules! mutants {
     };
 }
 
+/// The mutants of the gate for new levels. They break a rule only beside a program that lacks a level, and the release before has
+/// all three. So no simulated run can find them, and `sim mutants` leaves them out. Empty this list with the next level.
+#[cfg(feature = "mutants")]
+pub const WAITING: &[Mutant] =
+    &[Mutant::UpgradeWithoutLearner, Mutant::OldPeersElect, Mutant::RecordBeforeFormat];
+
 mutants! {
     // Term, vote and elections. Missing durability only matters to nodes that restart from a disk.
     VoteBeforeDurable, "vote-before-durable", "1", "A node sends its vote before it is durable.";
@@ -263,7 +269,7 @@ mutants! {
     NewScanDropsTheOldest, "new-scan-drops-the-oldest", "C2", "A node keeps the next page of one scan for each client, and drops it for a new scan.";
     GapEndsTheWatch, "gap-ends-the-watch", "W1", "A client's watch ends with an error if the keys after a gap take longer than the rest of the request.";
     TicksUnasked, "ticks-unasked", "U2", "A leader writes the time to its log though no key expires.";
-    OldPeersElect, "old-peers-elect", "U3", "A candidate whose log has entries of level 2 counts the votes of older programs.";
+    OldPeersElect, "old-peers-elect", "U3", "A candidate whose log has entries of a new level counts the votes of older programs.";
     RecordBeforeFormat, "record-before-format", "U1", "An entry of level 2 is written before the directory has its new format.";
 
     // Keys that expire, and leases.

@@ -300,6 +300,23 @@ fn crates_follow_the_dependency_map() {
     }
 }
 
+/// Returns a feature and all that it enables, as the manifest names them.
+fn enabled_by<'m>(manifest: &'m str, feature: &'m str) -> Vec<&'m str> {
+    let list = manifest.lines().find_map(|line| line.strip_prefix(feature)?.strip_prefix(" = ["));
+    let direct = list.into_iter().flat_map(|list| list.split('"').skip(1).step_by(2));
+    direct.flat_map(|other| enabled_by(manifest, other)).chain([feature]).collect()
+}
+
+#[test]
+fn tests_of_programs_build_no_command_allocator_or_lua() {
+    let manifest = fs::read_to_string(root().join("diskeyval-sim/Cargo.toml")).expect("a manifest");
+    let heavy = |feature| {
+        let is_heavy = |name: &&str| ["clap", "mimalloc", "/scripts"].iter().any(|end| name.ends_with(end));
+        enabled_by(&manifest, feature).into_iter().filter(is_heavy).count()
+    };
+    assert_eq!(["default", "testing", "tokio", "proptest", "arbitrary"].map(heavy), [3, 0, 0, 0, 0]);
+}
+
 #[test]
 fn the_modules_of_the_engine_follow_the_dependency_map() {
     let mut broken = Vec::new();

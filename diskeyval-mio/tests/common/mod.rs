@@ -92,7 +92,7 @@ pub(crate) fn until(what: &str, mut holds: impl FnMut() -> bool) {
 
 /// Returns free ports that no other test gets.
 pub(crate) fn ports<const N: usize>() -> [u16; N] {
-    [(); N].map(|()| diskeyval_sim::processes::free_address().port())
+    [(); N].map(|()| diskeyval_sim::internal::processes::free_address().port())
 }
 
 /// A node in a process of its own.

@@ -179,18 +179,12 @@ impl World<'_> {
         }
     }
 
-    /// Returns whether a temporary replica leaves at once. Release 0.1.3 knows no other way, also not as the leader.
-    fn leaves_at_once(&self, this: &Node) -> bool {
-        let has_old_release = self.nodes.iter().any(|other| other.is_downgraded && other.engine().is_some());
-        this.handover.leaves || this.handover.asked_at.is_some() && (this.is_downgraded || has_old_release)
-    }
-
     /// A leader has begun a change of the members.
     pub(super) fn see_change(&mut self, members: &Members) {
         let has_excuse = |this: &Node| {
             let Handover { ending, ended_at, .. } = this.handover;
             ended_at.is_none_or(|at| self.now < at + NOTICE_LINK)
-                && (self.leaves_at_once(this) || ending.is_some_and(|ending| ending.may_be_overdue))
+                && (this.handover.leaves || ending.is_some_and(|ending| ending.may_be_overdue))
         };
         let is_excused = |id: &NodeId| {
             self.nodes.iter().zip(self.names.iter()).any(|(this, name)| name == id && has_excuse(this))
@@ -204,7 +198,7 @@ impl World<'_> {
         // Before the founding, and before it has read its directory, a node has no copy to hand over.
         let has_copy = this.opened && !this.has_damaged_disk && this.was_member && this.could_hand_over;
         let has_excuse =
-            self.leaves_at_once(this) || this.handover.ending.is_some_and(|ending| ending.may_give_up);
+            this.handover.leaves || this.handover.ending.is_some_and(|ending| ending.may_give_up);
         if let Some(members) = self.latest_members()
             && has_copy
             && !has_excuse

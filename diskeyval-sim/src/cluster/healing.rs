@@ -8,6 +8,7 @@ use super::process_runs::Death;
 use super::{Due, Node, Time, Undo, World};
 use crate::env::clock::PROPER;
 use crate::env::network::Party;
+use crate::rules::conduct::OLD_LEVEL;
 use crate::schedule::plan::Rest;
 use crate::trace::notes::{What, name};
 
@@ -17,11 +18,11 @@ impl World<'_> {
     fn may_stay_old(&mut self) -> bool {
         let goes_on = |node: &&usize| {
             let this = &self.nodes[**node];
-            let is_new = this.engine().is_some_and(|engine| engine.level() > 1);
-            this.was_member && !is_new && this.disk.superblock_format() < 2
+            let is_new = this.engine().is_some_and(|engine| engine.level() > OLD_LEVEL);
+            this.was_member && !is_new && this.disk.superblock_format() <= OLD_LEVEL
         };
         let majority = self.setting.core.iter().filter(goes_on).count() > self.nodes.len() / 2;
-        // A leader takes no batch while it knows that a member does not understand it. So each of them must be admitted, and
+        // A leader takes no entry of a new level while it knows that a member does not understand it. So each of them must be admitted, and
         // nobody may still count on the process before it.
         let is_stale = |gone: Party| matches!(gone, Party::Node(node) if self.nodes[node].is_old);
         // A member that has lost its data is judged by the program of its former incarnation.

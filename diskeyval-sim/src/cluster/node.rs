@@ -79,8 +79,6 @@ pub(super) struct Node {
     pub(super) old_until: Time,
     /// It runs that program.
     pub(super) is_old: bool,
-    /// It is a replica that speaks an earlier protocol in all its process runs.
-    pub(super) is_downgraded: bool,
 
     // Its part in the cluster.
     /// It was admitted by a committed entry, and that is durable in this incarnation.
@@ -129,7 +127,6 @@ impl Node {
             damage_found_in: 0,
             old_until: Time(0),
             is_old: false,
-            is_downgraded: false,
             was_member: false,
             members: None,
             members_at: EntryId::default(),

@@ -10,6 +10,7 @@ use super::disks::Log;
 use super::{Due, Time, World};
 use crate::env::disk::Survived;
 use crate::env::network::Party;
+use crate::rules::conduct::{OLD_LEVEL, OLD_PROTOCOL};
 use crate::trace::notes::{What, name};
 use crate::workload::program::BUDGET;
 use crate::workload::tasks::Place;
@@ -53,9 +54,9 @@ impl World<'_> {
         let mut settings = this.settings.clone();
         settings.set_simulated_version();
         // The older program does not start with a directory of a later format, so the operator starts the present one.
-        this.is_old = now < this.old_until && this.disk.superblock_format() < 2;
+        this.is_old = now < this.old_until && this.disk.superblock_format() <= OLD_LEVEL;
         if this.is_old {
-            settings.set_highest_protocol(2);
+            settings.set_highest_protocol(OLD_PROTOCOL);
         }
         let is_old = this.is_old;
         if let Some(recorders) = self.guests.recorders() {

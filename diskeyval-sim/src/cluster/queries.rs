@@ -30,11 +30,6 @@ impl World<'_> {
         (0..self.nodes.len()).any(|node| self.quota(node).is_some())
     }
 
-    /// Returns whether a node runs the program of the release before.
-    pub(crate) fn has_old_programs(&self) -> bool {
-        self.nodes.iter().any(|node| node.is_old)
-    }
-
     /// Returns the name of a node.
     pub(crate) fn id(&self, node: usize) -> NodeId {
         self.names[node].clone()

@@ -15,6 +15,7 @@ use super::load::Load;
 use super::process_runs::Death;
 use super::{Due, Node, Time, Undo, Unhashed, World, options};
 use crate::env::dns::{BALANCER, Dns, Listing};
+use crate::rules::conduct::OLD_PROTOCOL;
 use crate::schedule::plan::extra::Scenario;
 use crate::schedule::steps::{Discovery, MAX_MEMBERS};
 use crate::trace::notes::name;
@@ -167,13 +168,11 @@ impl World<'_> {
         replica
     }
 
-    /// Lets a replica that has not started yet speak only the protocol of release 0.1.3, as long as it keeps its id. It serves no
-    /// remote clients.
+    /// Lets a replica that has not started yet speak only the protocol of the release before, as long as it keeps its id.
     pub(crate) fn downgrade_replica(&mut self, replica: usize) {
         let node = self.node_of(replica);
-        self.say(&[node], || format!("{} speaks the protocol of release 0.1.3", name(node)));
-        self.nodes[node].settings.set_highest_protocol(4);
-        self.nodes[node].is_downgraded = true;
+        self.say(&[node], || format!("{} speaks the protocol of the release before", name(node)));
+        self.nodes[node].settings.set_highest_protocol(OLD_PROTOCOL);
     }
 
     /// Starts the process of a replica, and again whenever it ends.

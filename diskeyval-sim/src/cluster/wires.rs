@@ -208,16 +208,13 @@ impl World<'_> {
     /// Closes a connection, as the engine at an end has asked.
     pub(super) fn close(&mut self, end: End, why: &CloseReason) {
         let peer = |end: End| match self.network.party(end)? {
-            Party::Node(node) => {
-                let this = &self.nodes[node];
-                Some(Peer::Node { node, was_old: this.old_until > Time(0) || this.is_downgraded })
-            }
+            Party::Node(node) => Some(Peer::Node(node)),
             Party::Client(client) => Some(Peer::Client(self.clients[client].number)),
             Party::Byzantine(_) => None,
         };
         if let (Some(one), Some(other)) = (peer(end), peer(end.other())) {
             let replica = match other {
-                Peer::Node { node, .. } => self.nodes[node].replica.map(|_| &self.names[node]),
+                Peer::Node(node) => self.nodes[node].replica.map(|_| &self.names[node]),
                 Peer::Client(_) => None,
             };
             self.judge(check_close(one, other, replica, why));

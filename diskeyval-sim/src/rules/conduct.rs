@@ -37,6 +37,7 @@ pub(crate) use promises::check_synced;
 use replicas::Replicas;
 use stops::Stops;
 use upgrades::Upgrades;
+pub(crate) use upgrades::{OLD_LEVEL, OLD_PROTOCOL};
 
 /// The result of a check.
 pub(crate) type Checked = Result<(), Violation>;

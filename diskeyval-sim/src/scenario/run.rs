@@ -364,10 +364,10 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
     quota::work_goes_on_at_the_quota(world, core, bounds)
 }
 
-/// Returns the leader, and a follower whose data the others can spare, if all nodes are members of the present release.
+/// Returns the leader, and a follower whose data the others can spare, if all nodes are members.
 fn leader_and_spare_follower(world: &World<'_>, core: &[usize]) -> Option<(usize, usize)> {
     let setting = &world.setting;
-    let is_simple = setting.reshape.is_none() && core.len() == setting.nodes && !world.has_old_programs();
+    let is_simple = setting.reshape.is_none() && core.len() == setting.nodes;
     let (leader, _) = world.leader().filter(|_| is_simple && settled(world, core))?;
     let follower = core.iter().find(|node| **node != leader && world.can_lose_state(**node))?;
     Some((leader, *follower))

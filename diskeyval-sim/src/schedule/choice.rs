@@ -105,7 +105,7 @@ impl<'c> Choices<'c> {
 ///
 /// ```
 /// let mut sums = std::collections::BTreeSet::new();
-/// let runs = diskeyval_sim::choice::for_all(|choices| {
+/// let runs = diskeyval_sim::internal::choice::for_all(|choices| {
 ///     let dice = choices.below(3);
 ///     let more = if dice == 2 { choices.below(2) } else { 0 };
 ///     sums.insert(dice + more);

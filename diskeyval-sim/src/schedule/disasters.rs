@@ -9,8 +9,8 @@
 use core::time::Duration;
 
 use super::events::{Events, Start};
+use super::plan::Plan;
 use super::plan::extra::{ExtraSetting, Scenario};
-use super::plan::{Plan, What};
 use super::pressure::Rush;
 use super::steps::{Action, Discovery, HANDOVER, Injection, Step, StepKind, VOTERS};
 
@@ -141,8 +141,8 @@ pub(super) fn soften(plan: Plan) -> Plan {
         let is_fault =
             Step::of(&deed, &soft.setting).is_some_and(|step| matches!(step.what, StepKind::Fault(_)));
         let mut short = deed.clone();
-        if let What::Disturb(fault) = &mut short.what {
-            fault.lasting = fault.lasting.min(SHORT.saturating_sub(deed.at));
+        if let Some(lasting) = short.what.lasting_mut() {
+            *lasting = SHORT.saturating_sub(deed.at).min(*lasting);
         }
         for variant in [deed, short] {
             soft.deeds.push(variant);

@@ -32,7 +32,7 @@ pub const FIRST_UNDER_LOAD: u64 = 1 << 61;
 pub(crate) const FIRST_WITH_PROGRAMS: u64 = 1 << 62;
 
 /// The seeds of the runs with discovery.
-pub(crate) const WITH_DISCOVERY: Range<u64> = 1 << 63..(1 << 63) + (1 << 61);
+pub const WITH_DISCOVERY: Range<u64> = 1 << 63..(1 << 63) + (1 << 61);
 
 /// The seeds of the runs under pressure.
 pub(crate) const UNDER_PRESSURE: Range<u64> = WITH_DISCOVERY.end..WITH_DISCOVERY.end + (1 << 60);
@@ -89,7 +89,7 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
 }
 
 /// Draws a plan with discovery from any seed.
-pub(crate) fn replicas_of(seed: u64, wishes: &Wishes) -> Plan {
+fn replicas_of(seed: u64, wishes: &Wishes) -> Plan {
     let mut plan = replicas::draw(&mut Choices::from_seed(seed), wishes);
     budget::limit_leases(&mut plan);
     plan
@@ -504,7 +504,11 @@ mod tests {
         for seed in 0..50 {
             let plan = draw(&mut Choices::from_seed(seed), &wishes);
             assert_eq!((plan.setting.nodes, plan.setting.hostile), (3, Duration::from_secs(7)));
-            let other = |deed: &&Deed| matches!(&deed.what, What::Disturb(d) if d.fault != Fault::Crash);
+            let other = |deed: &&Deed| match &deed.what {
+                What::Ask(_) => false,
+                What::Disturb(disturbance) => disturbance.fault != Fault::Crash,
+                What::Extra(_) => true,
+            };
             assert_eq!(plan.deeds.iter().find(other), None);
         }
     }

@@ -7,6 +7,7 @@ macro_rules! faults {
     ($($name:ident = $text:literal: $what:literal,)*) => {
         /// A kind of fault.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        #[non_exhaustive]
         pub enum Fault {
             $(#[doc = $what] $name,)*
         }

@@ -14,6 +14,7 @@ use diskeyval_proto::internal::SmallSet;
 
 use crate::schedule::choice::Choices;
 use crate::schedule::faults::Fault;
+use extra::Extra;
 
 /// Clients with this number or a higher one are programs outside the cluster. They choose their nodes themselves.
 pub const OUTSIDE: u64 = 1001;
@@ -35,7 +36,7 @@ pub const TIMES_OUT: u64 = 1 << 16;
 /// The bit of [`Setting::noise`] that makes a run [exact](Setting::is_exact).
 pub const EXACT: u64 = 1 << 63;
 
-/// The bit of [`Setting::noise`] that lets the nodes run the [programs with locks](crate::procedures).
+/// The bit of [`Setting::noise`] that lets the nodes run the programs with locks.
 pub(crate) const PROGRAMS: u64 = 1 << 32;
 
 /// The keys of batches begin with this number. The history leaves them out, since it has one key an operation.
@@ -80,7 +81,7 @@ impl Plan {
     pub(crate) fn outside_clients(deeds: &[Deed]) -> Vec<u64> {
         let asks = deeds.iter().filter_map(|deed| match &deed.what {
             What::Ask(ask) => Some(ask.client),
-            What::Disturb(_) => None,
+            What::Disturb(_) | What::Extra(_) => None,
         });
         let clients: SmallSet<u64> = asks.filter(|client| *client >= OUTSIDE).collect();
         clients.into_iter().collect()
@@ -143,7 +144,7 @@ pub struct Setting {
 }
 
 impl Setting {
-    /// Returns whether the run leaves nothing to chance, as those of the [explorer](crate::explore) do. Each delay is the
+    /// Returns whether the run leaves nothing to chance, as those of the explorer do. Each delay is the
     /// shortest, all clocks show the same, each node has a fixed jitter, and the strength of a power cut says what the disk keeps.
     pub fn is_exact(&self) -> bool {
         self.noise & EXACT != 0
@@ -220,15 +221,27 @@ pub struct Deed {
 }
 
 /// A fault or a client request.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum What {
     /// A client sends a request to a node.
     Ask(Ask),
     /// A fault begins, and ends after a while.
-    ///
-    /// Schedules also have faults and settings that [`Fault`] and [`Setting`] lack. Each of those is a [`Fault::CutLink`] whose
-    /// second node does not exist. Keep such a deed as it is, or leave it out; its `Display` output says what it is.
     Disturb(Disturbance),
+    /// A fault or a setting of schedules that [`Fault`] and [`Setting`] lack. Its `Display` output says what it is.
+    Extra(Extra),
+}
+
+impl What {
+    /// Returns how long a fault lasts.
+    pub(crate) fn lasting_mut(&mut self) -> Option<&mut Duration> {
+        match self {
+            What::Disturb(Disturbance { lasting, .. }) | What::Extra(Extra::Fault { lasting, .. }) => {
+                Some(lasting)
+            }
+            What::Ask(_) | What::Extra(Extra::Setting(_)) => None,
+        }
+    }
 }
 
 /// A client request.

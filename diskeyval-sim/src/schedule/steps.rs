@@ -232,14 +232,14 @@ impl Step {
 
     /// Decodes a deed. Returns `None` for one that stands for a setting.
     pub(crate) fn of(deed: &Deed, setting: &Setting) -> Option<Step> {
-        let what = match (Extra::unpack(&deed.what), &deed.what) {
-            (Some(Extra::Setting(_)), _) => return None,
-            (Some(Extra::Fault { fault, target, lasting }), _) => {
+        let what = match &deed.what {
+            What::Extra(Extra::Setting(_)) => return None,
+            &What::Extra(Extra::Fault { fault, target, lasting }) => {
                 let (name, action, one) = (fault.name(), extra_action(fault), Victim { target, fallback: 0 });
                 StepKind::Fault(Injection { name, action, one, other: one, group: 0, lasting })
             }
-            (None, What::Ask(ask)) => StepKind::Ask(ask.clone()),
-            (None, What::Disturb(Disturbance { fault, nodes, lasting, strength })) => {
+            What::Ask(ask) => StepKind::Ask(ask.clone()),
+            What::Disturb(Disturbance { fault, nodes, lasting, strength }) => {
                 let Targets { one, other, group } = *nodes;
                 StepKind::Fault(Injection {
                     name: fault.name(),

@@ -8,7 +8,7 @@
 //! Moves are faults of a [`Plan`], so a violation is an ordinary schedule.
 //!
 //! ```
-//! use diskeyval_sim::explore::{Bounds, End, Scope, explore};
+//! use diskeyval_sim::internal::explore::{Bounds, End, Scope, explore};
 //!
 //! let scope = Scope::named("election").expect("a ready-made scope");
 //! let explored = explore(&scope, &Bounds { moves: 0, ..Bounds::default() }, &|_| true);

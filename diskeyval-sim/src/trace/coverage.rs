@@ -45,7 +45,6 @@ const NAMED: &[&str] = &[
     "answer: batch, applied",
     "answer: batch, not applied",
     "answer: batch, refused",
-    "answer: batch, refused until the upgrade is complete",
     "answer: batch, unknown",
     "answer: lease, granted",
     "answer: lease, refused",
@@ -290,9 +289,6 @@ impl Coverage {
             Answer::Written(Err(Error::Unknown(_))) => "answer: write, unknown",
             Answer::Batched(Ok(result)) if result.applied => "answer: batch, applied",
             Answer::Batched(Ok(_)) => "answer: batch, not applied",
-            Answer::Batched(Err(Error::Refused(Refusal::NotYet { .. }))) => {
-                "answer: batch, refused until the upgrade is complete"
-            }
             Answer::Batched(Err(Error::Refused(_))) => "answer: batch, refused",
             Answer::Batched(Err(Error::Unknown(_))) => "answer: batch, unknown",
             Answer::Leased(Ok(_)) => "answer: lease, granted",
@@ -410,11 +406,12 @@ const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     ("snapshot", "leader"),
     // The receiver would have to lose its leadership and become a candidate within one network latency.
     ("transfer", "candidate"),
-    // This answers a write that needs an upgrade. The node that asked would have to stand for election meanwhile.
+    // This answers a write of a level that the release before lacks, and there is no such level.
+    ("too-new", "follower"),
     ("too-new", "pre-candidate"),
     ("too-new", "candidate"),
     ("too-new", "leader"),
-    // The same holds for a write that is refused at the quota.
+    // This answers a write. The node that asked would have to stand for election meanwhile.
     ("out-of-memory", "pre-candidate"),
     ("out-of-memory", "candidate"),
     ("out-of-memory", "leader"),
@@ -441,7 +438,7 @@ const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     ("room", "candidate"),
     // The former leader would have to become a candidate while a session request is on its way to it.
     ("open-session", "candidate"),
-    // A leader sends this to a follower, which would have to stand for election within one network latency.
+    // No node sends this.
     ("no-successor", "follower"),
     ("no-successor", "pre-candidate"),
     ("no-successor", "candidate"),

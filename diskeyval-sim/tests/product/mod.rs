@@ -7,11 +7,11 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use diskeyval_sim::api_methods;
 use diskeyval_sim::conformance::api::{
     self, Body, Campaign, Change, Client, Cluster, Drive, Events, HolderWatcher, Lease, Lock, Mirror, Node,
     Parcel, ParcelChange, Pending, Product, Recoverable, TryChange, TryParcelChange, Watcher,
 };
+use diskeyval_sim::internal::api_methods;
 
 use super::product::{self, *};
 use super::{now, waited};

@@ -1,6 +1,6 @@
 //! Checks a part of all images, and that the recorded run has every event.
 
-use diskeyval_sim::images::{Wanted, enumerate, record};
+use diskeyval_sim::internal::images::{Wanted, enumerate, record};
 
 #[test]
 fn the_recorded_run_has_every_event() {

@@ -11,7 +11,7 @@ use diskeyval_sim::choice::Choices;
 use diskeyval_sim::draw::Wishes;
 use diskeyval_sim::faults::Fault;
 use diskeyval_sim::history::{Action, Event, Operation, Outcome, Record};
-use diskeyval_sim::hunt::run_seed;
+use diskeyval_sim::internal::hunt::run_seed;
 use diskeyval_sim::report::{Report, Rule, Violation};
 use diskeyval_sim::run::Wanted;
 use diskeyval_sim::{History, check, lines};

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{env, fs};
 
-use diskeyval_sim::costs::{SEEDS, rows, table};
+use diskeyval_sim::internal::costs::{SEEDS, rows, table};
 
 const BEGINNING: &str = "<!-- costs -->\n";
 const END: &str = "<!-- end of costs -->";

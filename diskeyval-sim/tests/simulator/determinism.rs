@@ -6,7 +6,7 @@ use std::fs;
 
 use diskeyval_sim::choice::Choices;
 use diskeyval_sim::draw::{Wishes, draw};
-use diskeyval_sim::hunt::run_seed;
+use diskeyval_sim::internal::hunt::run_seed;
 use diskeyval_sim::plan::text::parse_span;
 use diskeyval_sim::run::{Ran, Wanted, run};
 
@@ -46,7 +46,7 @@ fn observing_a_run_does_not_change_it() {
     for seed in 0..repeats(4, 10) {
         let alone = run_seed(seed, &short(), Wanted::default(), &[]);
         let mut seen = 0u64;
-        let notes: diskeyval_sim::run::Tell<'_> = Box::new(|_| seen += 1);
+        let notes: diskeyval_sim::internal::run::Tell<'_> = Box::new(|_| seen += 1);
         let watched = run_seed(seed, &short(), Wanted { notes: Some(notes), history: true }, &[]);
         assert_eq!(passes(&alone), passes(&watched), "seed {seed}");
         assert!(seen > 100, "seed {seed} shows {seen} events only");

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use diskeyval_core::Finding;
 use diskeyval_core::record::{FlightRecording, Replay, Step};
-use diskeyval_sim::draw::{Wishes, plan_of};
+use diskeyval_sim::internal::draw::{Wishes, plan_of};
+use diskeyval_sim::internal::recordings::record;
+use diskeyval_sim::internal::timeline::{Cause, Incident, Timeline};
 use diskeyval_sim::plan::Plan;
-use diskeyval_sim::recordings::record;
-use diskeyval_sim::timeline::{Cause, Incident, Timeline};
 
 /// Runs three nodes, whose clocks begin anywhere, under the leader n1. Returns the timeline of their files.
 fn timeline(actions: &str) -> Timeline {

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use diskeyval_core::RoleName;
 use diskeyval_sim::faults::Fault;
-use diskeyval_sim::notes::{Note, What};
+use diskeyval_sim::internal::notes::{Note, What};
 use diskeyval_sim::observe::Time;
 use diskeyval_sim::plan::Plan;
 use diskeyval_sim::run::{Ran, Wanted, run};

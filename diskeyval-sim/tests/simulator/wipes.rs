@@ -11,7 +11,7 @@ use std::env;
 
 use diskeyval_sim::choice::Choices;
 use diskeyval_sim::faults::Fault;
-use diskeyval_sim::notes::{Note, What as Happened};
+use diskeyval_sim::internal::notes::{Note, What as Happened};
 use diskeyval_sim::observe::Time;
 use diskeyval_sim::plan::{Ask, Deed, Disturbance, Plan, Request, Setting, Target, Targets, What};
 use diskeyval_sim::run::{Wanted, run};

@@ -2,14 +2,15 @@
 
 use std::fs;
 
-use diskeyval_sim::draw::{Wishes, plan_of};
 use diskeyval_sim::faults::Fault;
+use diskeyval_sim::internal::draw::{WITH_DISCOVERY, Wishes, plan_of};
 use diskeyval_sim::plan::Plan;
-use diskeyval_sim::replicas::FIRST;
 use diskeyval_sim::run::{Ran, Wanted, run};
 
 use crate::common::{prints, scratch};
 use crate::repeats::repeats;
+
+const FIRST: u64 = WITH_DISCOVERY.start;
 
 fn parse(lines: &str) -> Result<Plan, String> {
     Plan::parse(&format!("diskeyval schedule 1\n{lines}\n")).map_err(|misread| misread.to_string())
@@ -28,8 +29,9 @@ fn count(ran: &Ran, name: &str) -> u64 {
 #[test]
 fn the_schedule_of_a_seed_replays_its_run() {
     for seed in FIRST..FIRST + repeats(1, 3) {
-        let read = Plan::parse(&plan_of(seed, &Wishes::default()).to_string()).expect("a schedule");
-        assert_eq!(passes(&read).digest, diskeyval_sim::replicas::run(seed, None).digest);
+        let plan = plan_of(seed, &Wishes::default());
+        let read = Plan::parse(&plan.to_string()).expect("a schedule");
+        assert_eq!(passes(&read).digest, passes(&plan).digest);
     }
 }
 

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use diskeyval_sim::explore::{Bounds, Counts, End, Move, Scope, explore};
+use diskeyval_sim::internal::explore::{Bounds, Counts, End, Move, Scope, explore};
+use diskeyval_sim::internal::shrink::shrink;
 use diskeyval_sim::plan::Plan;
 use diskeyval_sim::run::{Wanted, run};
-use diskeyval_sim::shrink::shrink;
 
 /// One write on three nodes.
 const WRITE: &str = "diskeyval schedule 1

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use diskeyval_sim::draw::Wishes;
 use diskeyval_sim::history::{Action, Operation, Outcome};
-use diskeyval_sim::hunt::{Quarry, hunt, run_seed};
+use diskeyval_sim::internal::hunt::{Quarry, hunt, run_seed};
 use diskeyval_sim::run::{Ran, Wanted};
 use diskeyval_sim::{History, check};
 

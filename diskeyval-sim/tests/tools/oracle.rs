@@ -1,9 +1,9 @@
 //! Compares the checker with a second one that is too simple to be wrong: it tries every order. The two share
 //! only the format of a history.
 
-use diskeyval_sim::choice::{Choices, for_all};
 use diskeyval_sim::history::{Action, Operation, Outcome};
-use diskeyval_sim::linear::{Budget, Verdict, check};
+use diskeyval_sim::internal::choice::{Choices, for_all};
+use diskeyval_sim::internal::linear::{Budget, Verdict, check};
 
 use crate::generate::Chance;
 

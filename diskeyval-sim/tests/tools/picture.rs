@@ -15,10 +15,10 @@ use diskeyval_core::RoleName;
 use diskeyval_core::Term;
 use diskeyval_sim::draw::Wishes;
 use diskeyval_sim::faults::Fault;
-use diskeyval_sim::hunt::run_seed;
-use diskeyval_sim::notes::{Note, What};
+use diskeyval_sim::internal::hunt::run_seed;
+use diskeyval_sim::internal::notes::{Note, What};
+use diskeyval_sim::internal::picture::{Title, Verdict, draw};
 use diskeyval_sim::observe::Time;
-use diskeyval_sim::picture::{Title, Verdict, draw};
 use diskeyval_sim::run::Wanted;
 
 /// Returns the first events of a run with faults, in which nodes send many messages.

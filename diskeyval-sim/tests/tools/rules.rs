@@ -1,7 +1,7 @@
 //! Tests each rule with a tiny history that satisfies it, and one that violates it.
 
 use diskeyval_sim::history::{Action, Event, Operation, Outcome, Record};
-use diskeyval_sim::linear::Budget;
+use diskeyval_sim::internal::linear::Budget;
 use diskeyval_sim::report::{Report, Rule, check_within};
 use diskeyval_sim::{History, check};
 

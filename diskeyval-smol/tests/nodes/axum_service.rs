@@ -10,7 +10,7 @@ mod process {
     use std::net::{SocketAddr, TcpStream};
     use std::process::{Child, Command, Stdio};
 
-    use diskeyval_sim::processes::free_address;
+    use diskeyval_sim::internal::processes::free_address;
 
     use crate::common::{AGES, until};
 

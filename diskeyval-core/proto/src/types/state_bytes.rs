@@ -3,8 +3,8 @@
 /// The memory of a key besides its bytes and those of its value. A key that expires takes as much once more.
 pub(crate) const OVERHEAD: usize = 200;
 
-/// By so much the real memory of a packed pair, or of its expiry, is below what it counts. The count must stay: releases up to 0.1.5
-/// do not pack, and a node has to be able to go back to them with a full store.
+/// By so much the real memory of a packed pair, or of its expiry, is below what it counts. The count must stay: members of
+/// different releases have to count alike.
 pub(crate) const SAVED_BY_PACKING: usize = OVERHEAD - 24;
 
 /// The length of the longest counter. No value counts as shorter, so adding to a counter never grows the state.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use diskeyval_host::io_error_text;
 use diskeyval_mio::FlightRecording;
 use diskeyval_proto::internal::SmallSort;
-use diskeyval_sim::timeline::Timeline;
+use diskeyval_sim::internal::timeline::Timeline;
 
 use crate::exit::Failure;
 use crate::terminal;

@@ -213,7 +213,7 @@ fn a_fleet_is_scaled_down_to_one() {
 fn a_release_is_rolled_back() {
     let mut fleet = Fleet::start();
     let mut runbook = runbook("Roll back a release", &fleet.dir);
-    (0..2).for_each(|_| runbook.follow());
+    runbook.follow();
     fleet.roll_out(|| env::var_os("DISKEYVAL_RELEASED").map_or_else(diskeyval, Command::new), &[]);
     runbook.follow_all();
     until("three vote", || {

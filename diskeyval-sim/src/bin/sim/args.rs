@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Parser, Subcommand};
 use diskeyval_sim::draw::Wishes;
 use diskeyval_sim::faults::{Fault, parse_list};
-use diskeyval_sim::linear::Budget;
+use diskeyval_sim::internal::linear::Budget;
 use diskeyval_sim::plan::text::{parse_span, write_span};
 
 /// The simulator of diskeyval: runs real engines in a simulated environment and checks every step.

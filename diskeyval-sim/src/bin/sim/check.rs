@@ -5,7 +5,7 @@ use std::io::{self, BufReader, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
-use diskeyval_sim::linear::Budget;
+use diskeyval_sim::internal::linear::Budget;
 use diskeyval_sim::report::check_within;
 use diskeyval_sim::{History, Report, lines};
 

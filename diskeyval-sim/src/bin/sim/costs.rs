@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use diskeyval_sim::costs::{SEEDS, rows, table};
+use diskeyval_sim::internal::costs::{SEEDS, rows, table};
 
 use crate::args::CostsArgs;
 use crate::exit::{Failure, VIOLATED, say};

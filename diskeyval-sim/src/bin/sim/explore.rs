@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Instant;
 
-use diskeyval_sim::explore::{Bounds, Counts, End, Scope};
+use diskeyval_sim::internal::explore::{Bounds, Counts, End, Scope};
 
 use crate::args::ExploreArgs;
 use crate::exit::{Failure, UNDECIDED, say};
@@ -24,7 +24,7 @@ pub(crate) fn explore(args: &ExploreArgs) -> Result<ExitCode, Failure> {
     let mut is_finished = true;
     for (name, scope) in scopes(&args.scopes)? {
         let (started, progress) = (Instant::now(), Progress::new());
-        let explored = diskeyval_sim::explore::explore(&scope, &bounds, &|counts| {
+        let explored = diskeyval_sim::internal::explore::explore(&scope, &bounds, &|counts| {
             progress.show(|| format!("{name}: {}", describe(counts)));
             true
         });

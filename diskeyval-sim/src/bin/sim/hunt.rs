@@ -4,8 +4,8 @@ use std::process::ExitCode;
 use std::thread::{self, available_parallelism};
 use std::time::{Duration, Instant};
 
-use diskeyval_sim::draw::FIRST_UNDER_LOAD;
-use diskeyval_sim::hunt::{Bag, Quarry, hunt as hunt_seeds};
+use diskeyval_sim::internal::draw::FIRST_UNDER_LOAD;
+use diskeyval_sim::internal::hunt::{Bag, Quarry, hunt as hunt_seeds};
 
 use crate::args::{HuntArgs, list_faults};
 use crate::exit::{Failure, VIOLATED, say};

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 use std::time::Instant;
 
-use diskeyval_sim::images::{Recording, Tally, Wanted, enumerate, record};
+use diskeyval_sim::internal::images::{Recording, Tally, Wanted, enumerate, record};
 
 use crate::args::ImagesArgs;
 use crate::exit::{Failure, VIOLATED, say};

@@ -8,9 +8,9 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Instant;
 
+use diskeyval_sim::internal::notes::Note;
+use diskeyval_sim::internal::picture::{Title, Verdict, draw};
 use diskeyval_sim::lines;
-use diskeyval_sim::notes::Note;
-use diskeyval_sim::picture::{Title, Verdict, draw};
 use diskeyval_sim::plan::{Plan, What};
 use diskeyval_sim::run::{Ran, Wanted, run};
 
@@ -43,17 +43,17 @@ fn faults(plan: &Plan, ran: &Ran) -> String {
     let (mut happened, mut omitted) = (BTreeMap::<String, usize>::new(), BTreeMap::new());
     for deed in &plan.deeds {
         let line = deed.to_string();
-        let (What::Disturb(disturbance), ["at", _, name, ..]) =
-            (&deed.what, &line.split(' ').collect::<Vec<_>>()[..])
-        else {
-            continue;
-        };
+        let ["at", _, name, ..] = line.split(' ').collect::<Vec<_>>()[..] else { continue };
         // A variant, such as `hold`, is counted with its fault. A fault that has no row has no condition either.
-        let row = if line.contains(" strength ") { disturbance.fault.name() } else { name };
+        let row = match &deed.what {
+            What::Ask(_) => continue,
+            What::Disturb(disturbance) => disturbance.fault.name(),
+            _ => name,
+        };
         let has_happened = unclaimed
             .get_mut(&format!("fault: {row}"))
             .is_none_or(|count| std::mem::replace(count, count.saturating_sub(1)) > 0);
-        *if has_happened { &mut happened } else { &mut omitted }.entry((*name).into()).or_default() += 1;
+        *if has_happened { &mut happened } else { &mut omitted }.entry(name.into()).or_default() += 1;
     }
     let mut text =
         format!("faults: {}", if happened.is_empty() { "none".into() } else { by_frequency(happened) });

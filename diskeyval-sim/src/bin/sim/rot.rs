@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 use std::time::Instant;
 
-use diskeyval_sim::images::rot::{Bed, Tally, Wanted, beds, rot as rot_all};
+use diskeyval_sim::internal::images::rot::{Bed, Tally, Wanted, beds, rot as rot_all};
 
 use crate::args::RotArgs;
 use crate::exit::{Failure, VIOLATED, say};

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
 
-use diskeyval_sim::draw::plan_of;
+use diskeyval_sim::internal::draw::plan_of;
 use diskeyval_sim::plan::Plan;
 
 use crate::args::{ReplayArgs, RunArgs, list_faults};

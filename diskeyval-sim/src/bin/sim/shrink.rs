@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::ExitCode;
 
-use diskeyval_sim::draw::plan_of;
+use diskeyval_sim::internal::draw::plan_of;
 use diskeyval_sim::plan::Plan;
 
 use crate::args::{ShrinkArgs, list_faults};
@@ -31,7 +31,7 @@ pub(crate) fn shrink_plan(
     replay: &str,
 ) -> Result<ExitCode, Failure> {
     let progress = Progress::new();
-    let shrunk = diskeyval_sim::shrink::shrink(plan, &[], &mut |tried| {
+    let shrunk = diskeyval_sim::internal::shrink::shrink(plan, &[], &mut |tried| {
         progress.show(|| format!("shrinking: {tried} of at most {tries} tries"));
         tried < tries
     });

@@ -9,18 +9,14 @@ use crate::trace::observe::Violation;
 /// A process that keeps to the protocol.
 #[derive(Clone, Copy)]
 pub(crate) enum Peer {
-    /// A connection may be older than the present process of a node, so `was_old` says whether any has run the release before.
-    Node {
-        node: usize,
-        was_old: bool,
-    },
+    Node(usize),
     Client(u64),
 }
 
 impl Peer {
     fn name(self) -> String {
         match self {
-            Peer::Node { node, .. } => name(node),
+            Peer::Node(node) => name(node),
             Peer::Client(client) => format!("c{client}"),
         }
     }
@@ -28,13 +24,8 @@ impl Peer {
 
 /// Checks why one process closes its connection to another. `replica` is the id of the other one, if addresses pass from id to id.
 pub(crate) fn check_close(one: Peer, other: Peer, replica: Option<&NodeId>, why: &CloseReason) -> Checked {
-    let is_accusation = match (why, one, other) {
-        (CloseReason::Version { .. }, Peer::Node { was_old, .. }, Peer::Node { was_old: other, .. }) => {
-            !was_old && !other
-        }
-        (CloseReason::WrongPeer { wanted, .. }, ..) => replica.is_none_or(|id| id == wanted),
-        // The release before serves no clients.
-        (CloseReason::NotANode, Peer::Node { was_old, .. }, Peer::Client(_)) => !was_old,
+    let is_accusation = match why {
+        CloseReason::WrongPeer { wanted, .. } => replica.is_none_or(|id| id == wanted),
         _ => matches!(
             why,
             CloseReason::HelloMismatch { .. }

@@ -1,12 +1,18 @@
-//! U1 to U4: new kinds of log entries are written only when asked for or with discovery, and only where they are understood.
+//! U1 to U3: new kinds of log entries are written only when asked for or with discovery, and only where they are understood.
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Error, NodeId, Refusal};
+use diskeyval_core::NodeId;
 
 use super::Checked;
 use crate::trace::notes::name;
 use crate::trace::observe::{Time, Turn, Violation};
+
+/// The highest protocol version of the release before.
+pub(crate) const OLD_PROTOCOL: u16 = 6;
+
+/// The highest level of the log that it understands, which is also the highest format of a directory that it opens.
+pub(crate) const OLD_LEVEL: u16 = 3;
 
 #[derive(Clone, Hash)]
 pub(crate) struct Upgrades {
@@ -45,19 +51,12 @@ impl Upgrades {
     /// Checks that the program of the release before gets no log entry that it does not understand, from its peers or its disk,
     /// and that no node writes one unasked.
     pub(super) fn turn(&mut self, turn: &Turn<'_>, has_led: bool, names: &[NodeId]) -> Checked {
-        let is_too_early = |(_, answer): &(_, Answer)| {
-            matches!(answer, Answer::Leased(Err(Error::Refused(Refusal::NotYet { .. }))))
-        };
-        let has_learners = || turn.engine.members().is_some_and(|members| !members.learners.is_empty());
         let (rule, what) = match () {
-            () if self.has_discovery && turn.answers.iter().any(is_too_early) => ("U4", "takes no lease yet"),
-            () if self.has_discovery && turn.engine.level() < 2 && has_learners() => {
-                ("U4", "knows of learners before it takes locks")
-            }
             () if turn.engine.level() < 2 => return Ok(()),
             () if !self.was_asked && !self.has_discovery => {
                 ("U2", "has a new kind of log entry, but there was no batch")
             }
+            () if turn.engine.level() <= OLD_LEVEL => return Ok(()),
             () if self.nodes[turn.node].is_old => {
                 ("U1", "has a log entry that its older program does not understand")
             }

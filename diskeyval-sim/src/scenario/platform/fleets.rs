@@ -211,7 +211,7 @@ pub(super) fn outage(platform: &mut Platform<'_, '_>) -> Checked {
     Ok(())
 }
 
-/// Replicas that speak the protocol of release 0.1.3 found a cluster, and are rolled out. Their probes report no addresses.
+/// Replicas that speak the protocol of the release before bootstrap a cluster, and are rolled out.
 pub(super) fn upgrade(platform: &mut Platform<'_, '_>) -> Checked {
     let are_halves = platform.choices.chance(1, 3);
     let count = if are_halves { 2 * VOTERS } else { platform.replicas(VOTERS).min(MAX_MEMBERS - 1) };

@@ -21,12 +21,7 @@ pub(super) fn a_crashed_leader_is_replaced_at_once(
     let can_be_spared = core.len() > setting.nodes / 2 + 1;
     let is_simple =
         setting.reshape.is_none() && setting.rest != Rest::Flapping && setting.log_bytes > 1 << 20;
-    if !can_be_spared
-        || !is_simple
-        || trip * 10 > setting.election_timeout
-        || world.has_quota()
-        || world.has_old_programs()
-    {
+    if !can_be_spared || !is_simple || trip * 10 > setting.election_timeout || world.has_quota() {
         return Ok(());
     }
     // Each voter has two turns. Then come the election, the first entry, and the write with one rejection.

@@ -83,7 +83,7 @@ fn rounds_for(keys: u32) -> u32 {
     }
 }
 
-/// Waits for the answer to a batch. Returns `false` if it is refused, as it is before an upgrade or at a quota.
+/// Waits for the answer to a batch. Returns `false` if it is refused, as it is at a quota.
 fn is_applied(world: &mut World<'_>, batch: Ticket, bounds: &Bounds) -> Result<bool, Violation> {
     must(world, "V2", bounds.request, "a batch is not answered", |world| world.own_answer(batch).is_some())?;
     Ok(matches!(world.own_answer(batch), Some(Answer::Batched(Ok(_)))))

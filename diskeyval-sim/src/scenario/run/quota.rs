@@ -49,8 +49,8 @@ pub(super) fn work_goes_on_at_the_quota(
     bounds: &Bounds,
 ) -> Result<(), Violation> {
     let Some(least) = core.iter().filter_map(|node| world.quota(*node)).min() else { return Ok(()) };
-    // Older programs report no quota, a flapping node may take the leadership away, and a full log refuses writes, too.
-    if world.has_old_programs() || world.setting.rest == Rest::Flapping || world.setting.log_bytes < 1 << 20 {
+    // A flapping node may take the leadership away, and a full log refuses writes, too.
+    if world.setting.rest == Rest::Flapping || world.setting.log_bytes < 1 << 20 {
         return Ok(());
     }
     let node = core[usize::try_from(world.below(core.len() as u64)).unwrap_or(0)];

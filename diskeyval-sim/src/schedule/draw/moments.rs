@@ -328,7 +328,7 @@ impl Script<'_> {
 
     /// Writes follow each other so closely that the leader paces its followers, and meanwhile a fault begins.
     fn write_without_pause(&mut self) {
-        let faults = self.deeds.iter().filter(|deed| matches!(deed.what, What::Disturb(_)));
+        let faults = self.deeds.iter().filter(|deed| !matches!(deed.what, What::Ask(_)));
         let times: Vec<Duration> = faults.map(|deed| deed.at).chain([self.setting.hostile / 2]).collect();
         for _ in 0..6 {
             let mut at = self.choices.pick(&times).saturating_sub(Duration::from_millis(12));

@@ -17,14 +17,14 @@ pub(crate) const LONGEST_FAULT: Duration = Duration::from_secs(15);
 /// The faults that stop a process or its messages, and do nothing else.
 const SILENCES: &[Fault] = &[Fault::Freeze, Fault::Isolate, Fault::Partition, Fault::PausedClient];
 
-/// Lets the nodes of a plan run the [programs with locks](crate::procedures).
+/// Lets the nodes of a plan run the [programs with locks](crate::workload::procedures).
 pub(super) fn with_programs(mut plan: Plan, wishes: &Wishes) -> Plan {
     plan.setting.noise |= PROGRAMS;
     // A program must be able to finish, and so must the cluster that serves it.
     (plan.setting.ruin, plan.setting.doomed) = (false, false);
     // A client outside the cluster exists if it asks for something.
     let clients = Plan::outside_clients(&plan.deeds);
-    plan.deeds.retain(|deed| matches!(&deed.what, What::Disturb(_)));
+    plan.deeds.retain(|deed| !matches!(&deed.what, What::Ask(_)));
     let ask = |client| Ask { client, node: 0, key: 0, request: Request::Get, budget: Duration::from_secs(1) };
     let asks = clients.into_iter().map(|client| Deed { at: Duration::ZERO, what: What::Ask(ask(client)) });
     plan.deeds.splice(..0, asks);
@@ -61,7 +61,7 @@ pub(crate) fn draw_for_program(
     }
     // A program must be able to finish, and so must the cluster that serves it.
     (plan.setting.ruin, plan.setting.doomed) = (false, false);
-    // A member of an earlier release can prevent batches and locks for good.
+    // Most programs never run beside the release before, so they have to ask for it.
     let is_left_out = |fault| {
         matches!(fault, Fault::PutBack | Fault::Recover)
             || (fault == Fault::OldProgram && wishes.faults.is_none())
@@ -187,8 +187,10 @@ fn disturb_program(choices: &mut Choices<'_>, wishes: &Wishes, plan: &mut Plan, 
 fn set_lengths(choices: &mut Choices<'_>, deeds: &mut [Deed], longest: Duration) {
     let mut silences = Vec::new();
     for deed in deeds {
+        if let Some(lasting) = deed.what.lasting_mut() {
+            *lasting = longest.min(*lasting);
+        }
         if let What::Disturb(disturbance) = &mut deed.what {
-            disturbance.lasting = disturbance.lasting.min(longest);
             silences.extend(SILENCES.contains(&disturbance.fault).then_some(disturbance));
         }
     }

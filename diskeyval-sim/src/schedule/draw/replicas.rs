@@ -190,13 +190,13 @@ fn make_harsher(choices: &mut Choices<'_>, deeds: &mut Vec<Deed>) {
     let Rush { joiners, drain, burst, .. } = Rush::of(ExtraSetting::all_of(deeds));
     let busy_connections = ((joiners + drain).min(7) + 2 * usize::from(burst)).max(1) as u64;
     for deed in deeds.iter_mut() {
-        match Extra::unpack(&deed.what) {
-            Some(Extra::Setting(ExtraSetting::Uplink { replica, rate, .. })) => {
+        match deed.what {
+            What::Extra(Extra::Setting(ExtraSetting::Uplink { replica, rate, .. })) => {
                 let bytes = u64::from(rate) * choices.between(500, 1_500) / 1_000;
                 let queue = u32::try_from(bytes / busy_connections).expect("small");
                 *deed = ExtraSetting::Uplink { replica, rate, queue }.deed();
             }
-            Some(Extra::Setting(ExtraSetting::BusyHost { replica, .. })) => {
+            What::Extra(Extra::Setting(ExtraSetting::BusyHost { replica, .. })) => {
                 let stall = Duration::from_millis(choices.between(400, 900));
                 *deed = ExtraSetting::BusyHost { replica, stall }.deed();
             }

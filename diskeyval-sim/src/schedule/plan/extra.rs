@@ -1,10 +1,8 @@
-//! The faults and settings that are not in [`Fault`] and [`Setting`](super::Setting).
+//! The faults and settings with typed parameters, beside those in [`Fault`] and [`Setting`](super::Setting).
 //!
-//! The public types of a plan are exhaustive, so they cannot grow. Each further fault or setting is declared here, with typed
-//! parameters, and is [packed](packing) into one deed of the plan. So everything that takes a plan works with these, too: schedule
-//! files, shrinking, the explorer. Programs write them as lines of a schedule.
+//! Each is one deed of a plan, so that shrinking can leave it out. Programs write them as lines of a schedule.
 
-mod packing;
+mod kinds;
 mod parameter;
 mod scenario;
 
@@ -12,10 +10,10 @@ use core::fmt;
 use core::time::Duration;
 
 use super::text::{parse_span, read_target, write_span};
-use super::{Deed, Target};
+use super::{Deed, Target, What};
 #[cfg(doc)]
 use crate::schedule::faults::Fault;
-use packing::kinds;
+use kinds::kinds;
 pub(crate) use parameter::Group;
 pub(crate) use scenario::Scenario;
 
@@ -153,7 +151,7 @@ kinds! {
 
 /// A further fault or setting of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Extra {
+pub enum Extra {
     Fault { fault: ExtraFault, target: Target, lasting: Duration },
     Setting(ExtraSetting),
 }
@@ -167,7 +165,7 @@ impl ExtraFault {
 
     /// Returns the deed that begins this fault.
     pub(crate) fn deed(self, at: Duration, target: Target, lasting: Duration) -> Deed {
-        Deed { at, what: Extra::Fault { fault: self, target, lasting }.pack() }
+        Deed { at, what: What::Extra(Extra::Fault { fault: self, target, lasting }) }
     }
 
     /// Parses the words after the time of a line. Returns `None` if they name no such fault.
@@ -184,14 +182,14 @@ impl ExtraFault {
 impl ExtraSetting {
     /// Returns the deed that stands for this setting. Its time means nothing.
     pub(crate) fn deed(self) -> Deed {
-        Deed { at: Duration::ZERO, what: Extra::Setting(self).pack() }
+        Deed { at: Duration::ZERO, what: What::Extra(Extra::Setting(self)) }
     }
 
     /// Returns the settings among the deeds of a plan.
     pub(crate) fn all_of(deeds: &[Deed]) -> impl Iterator<Item = ExtraSetting> {
-        deeds.iter().filter_map(|deed| match Extra::unpack(&deed.what)? {
-            Extra::Setting(setting) => Some(setting),
-            Extra::Fault { .. } => None,
+        deeds.iter().filter_map(|deed| match deed.what {
+            What::Extra(Extra::Setting(setting)) => Some(setting),
+            What::Extra(Extra::Fault { .. }) | What::Ask(_) | What::Disturb(_) => None,
         })
     }
 }
@@ -210,7 +208,7 @@ impl fmt::Display for Extra {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::schedule::plan::{Disturbance, Plan, Targets, What};
+    use crate::schedule::plan::Plan;
 
     fn parse(lines: &str) -> Result<Plan, String> {
         Plan::parse(&format!("diskeyval schedule 1\n{lines}")).map_err(|misread| misread.to_string())
@@ -225,8 +223,8 @@ mod tests {
         let setting = ExtraSetting::CatchUp { bytes: 500_000, delay, rate: u32::MAX, empty: true };
         let fault = ExtraFault::Load { rate: 200, size: 1000, keys: 4 };
         let fault = Extra::Fault { fault, target: Target::Leader, lasting: Duration::from_secs(2) };
-        let extras = plan.deeds.iter().map(|deed| Extra::unpack(&deed.what));
-        assert!(extras.eq([Some(Extra::Setting(setting)), Some(fault)]));
+        let extras = plan.deeds.iter().map(|deed| deed.what.clone());
+        assert!(extras.eq([Extra::Setting(setting), fault].map(What::Extra)));
         assert!(plan.to_string().ends_with(lines), "{plan}");
     }
 
@@ -238,22 +236,12 @@ mod tests {
             ("at 1s burst n1 keys 1", "a target and a duration"),
             ("at 1s burst n4 for 1s keys 1", "none of the 3"),
             ("at 1s far-link n1 for 1s delay 1ns rate 1000", "whole microseconds"),
+            ("at 1s cut-link n1 n65537 group 0 for 1s strength 0", "none of the 3"),
             ("mass-expiry keys 1 more", "`keys …`"),
         ] {
             let why = parse(line).expect_err(line);
             assert!(why.contains(expected), "{line}: {why}");
         }
-    }
-
-    #[test]
-    fn no_line_of_another_fault_is_taken_for_one_of_these() {
-        let deed = ExtraFault::Burst { keys: 1 }.deed(Duration::ZERO, Target::Leader, Duration::ZERO);
-        let What::Disturb(Disturbance { fault, nodes, strength, .. }) = deed.what else { panic!("{deed}") };
-        let Targets { one, other, group } = nodes;
-        assert!(
-            parse(&format!("at 0s {fault} {one} {other} group {group:b} for 0s strength {strength}"))
-                .is_err()
-        );
     }
 
     #[test]

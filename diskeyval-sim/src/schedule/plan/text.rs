@@ -57,7 +57,7 @@ impl fmt::Display for Plan {
     }
 }
 
-/// Prints the schedule, which [`Plan::parse`] reads. The fields would mislead: newer faults are packed into those of older ones.
+/// Prints the schedule, so that [`Plan::parse`] can read what a failed property test shows.
 impl fmt::Debug for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
@@ -66,13 +66,6 @@ impl fmt::Debug for Plan {
 
 /// Prints its line of a schedule.
 impl fmt::Debug for Deed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
-}
-
-/// Prints its line of a schedule, without the time.
-impl fmt::Debug for What {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
@@ -118,19 +111,17 @@ impl fmt::Display for Setting {
 
 impl fmt::Display for Deed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match Extra::unpack(&self.what) {
-            Some(setting @ Extra::Setting(_)) => setting.fmt(f),
-            Some(Extra::Fault { .. }) | None => write!(f, "at {} {}", Span(self.at), self.what),
+        match &self.what {
+            What::Extra(setting @ Extra::Setting(_)) => setting.fmt(f),
+            what => write!(f, "at {} {what}", Span(self.at)),
         }
     }
 }
 
 impl fmt::Display for What {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(extra) = Extra::unpack(self) {
-            return extra.fmt(f);
-        }
         match self {
+            What::Extra(extra) => extra.fmt(f),
             What::Ask(ask) => {
                 let (verb, size) = verb(ask.request);
                 write!(f, "client {} asks n{} {verb} k{}", ask.client, ask.node + 1, ask.key)?;
@@ -318,16 +309,13 @@ impl Plan {
     fn check_nodes(&self) -> Result<(), String> {
         for deed in &self.deeds {
             let named = match &deed.what {
-                What::Ask(ask) => [Some(ask.node), None],
-                What::Disturb(Disturbance { nodes, .. }) => {
-                    let other = if Extra::unpack(&deed.what).is_some() { nodes.one } else { nodes.other };
-                    [nodes.one, other].map(|target| match target {
-                        Target::Node(node) => Some(node),
-                        Target::Leader | Target::Candidate | Target::Follower => None,
-                    })
-                }
+                What::Ask(ask) => &[Target::Node(ask.node)][..],
+                What::Disturb(Disturbance { nodes, .. }) => &[nodes.one, nodes.other],
+                What::Extra(Extra::Fault { target, .. }) => &[*target],
+                What::Extra(Extra::Setting(_)) => &[],
             };
-            if named.into_iter().flatten().any(|node| node >= self.setting.nodes) {
+            if named.iter().any(|target| matches!(target, Target::Node(node) if *node >= self.setting.nodes))
+            {
                 let nodes = self.setting.nodes;
                 return Err(format!("`{deed}` names a node that is none of the {nodes}: say n1 to n{nodes}"));
             }
@@ -429,9 +417,6 @@ fn read_deed(at: &str, words: &[&str]) -> Result<Deed, String> {
             ));
         }
     };
-    if Extra::unpack(&what).is_some() {
-        return Err("the second node does not exist: say n1, n2, …".into());
-    }
     Ok(Deed { at, what })
 }
 

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use crate::schedule::plan::{Deed, Plan, Rest, Setting, What};
+use crate::schedule::plan::{Plan, Rest, Setting};
 
 /// A search for the smallest plan that fails.
 #[derive(Clone, Debug)]
@@ -129,9 +129,9 @@ impl Smaller {
                 plan.setting.hostile = plan.setting.hostile.min(last + Duration::from_micros(1));
             }
             Stage::Halved { place, .. } => {
-                if let Some(Deed { what: What::Disturb(disturbance), .. }) = plan.deeds.get_mut(place) {
-                    let halved = (disturbance.lasting / 2).max(Duration::from_millis(1));
-                    disturbance.lasting = disturbance.lasting.min(whole_micros(halved));
+                if let Some(lasting) = plan.deeds.get_mut(place).and_then(|deed| deed.what.lasting_mut()) {
+                    let halved = (*lasting / 2).max(Duration::from_millis(1));
+                    *lasting = whole_micros(halved).min(*lasting);
                 }
             }
             Stage::Over => {}
@@ -185,6 +185,7 @@ mod tests {
     use crate::schedule::choice::Choices;
     use crate::schedule::draw::{Wishes, draw};
     use crate::schedule::faults::Fault;
+    use crate::schedule::plan::{Deed, What};
 
     #[test]
     fn shrinking_leaves_only_what_matters() {

@@ -6,7 +6,7 @@ use core::task::Poll;
 use core::time::Duration;
 
 use diskeyval_core::host::{Handle, Pending};
-use diskeyval_core::{BatchResult, Error, Op, Read, Refusal};
+use diskeyval_core::{BatchResult, Op, Read};
 
 use super::programs::{Shared, span};
 use crate::schedule::choice::Choices;
@@ -93,8 +93,7 @@ async fn drop_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
             handle.sleep(CONTACT_PAUSE).await;
             let value = format!("v{}", book.borrow_mut().unique());
             contacts = match handle.batch([Op::set("contact", value)]).await {
-                // Without batches, there are no locks either.
-                Ok(_) | Err(Error::Refused(Refusal::NotYet { .. })) => contacts + 1,
+                Ok(_) => contacts + 1,
                 Err(_) => 0,
             };
         }

@@ -8,8 +8,8 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use diskeyval_core::Error;
 use diskeyval_core::host::{Handle, Lock, WatchEvent};
-use diskeyval_core::{Error, Refusal};
 
 use super::Book;
 use super::dropping::interrupt;
@@ -64,10 +64,6 @@ async fn take_locks(handle: Handle, place: Place, mut choices: Choices<'static>,
             2 => handle.lock("one", ttl).await.map(Some),
             _ => take_part(&handle, &mut choices).await,
         };
-        if let Err(Error::Refused(Refusal::NotYet { .. })) = taken {
-            // Nobody can have a lock while a member runs the release before.
-            book.borrow_mut().complete("lock");
-        }
         if let Ok(Some(lock)) = taken {
             book.borrow_mut().acquired(place, &lock);
             lock.lease().wait_lost(span(&mut choices, 400)).await;

@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::collections::{BTreeMap, VecDeque};
 
 use diskeyval_core::host::{Handle, Transaction, WatchEvent};
-use diskeyval_core::{Error, Read, Refusal};
+use diskeyval_core::{Error, Read};
 
 use super::dropping::interrupt;
 use super::programs::{PAUSE, Shared, join, number, span};
@@ -72,11 +72,11 @@ async fn transfer_once(handle: &Handle, who: &str, mut choices: Choices<'static>
         }
         Ok(())
     };
-    let result = match choices.chance(1, 4) {
+    let result: Option<Result<(), Error>> = match choices.chance(1, 4) {
         true => interrupt(handle, &mut choices, handle.transaction(body)).await,
         false => Some(handle.transaction(body).await),
     };
-    if let Some(Ok(()) | Err(Error::Refused(Refusal::NotYet { .. }))) = result {
+    if let Some(Ok(())) = result {
         book.borrow_mut().complete("transfer");
     }
     if let Ok(Some(found)) = handle.get_with(key(from), Read::Local).await {

@@ -9,8 +9,8 @@ use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use diskeyval_sim::history::{Operation, Record};
+use diskeyval_sim::internal::processes::Child;
 use diskeyval_sim::lines;
-use diskeyval_sim::processes::Child;
 
 use super::messages::{Message, Setup};
 use super::report::{answered, write_answered};

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use diskeyval_mio::Error;
 use diskeyval_sim::choice::Choices;
 use diskeyval_sim::history::{Action, Operation, Outcome, Record};
+use diskeyval_sim::internal::processes::report;
 use diskeyval_sim::lines;
-use diskeyval_sim::processes::report;
 
 use super::clock;
 use super::messages::{Message, Work};

@@ -13,7 +13,7 @@ use diskeyval_mio::certs::{Authority, CertsError, Issued};
 use diskeyval_mio::{ClientAccess, NodeId, Redis, Tls};
 use diskeyval_proto::internal::SmallSort;
 use diskeyval_sim::history::Record;
-use diskeyval_sim::processes::{Child, Layout, Proxies, free_address};
+use diskeyval_sim::internal::processes::{Child, Layout, Proxies, free_address};
 use serde::de::DeserializeOwned;
 
 use super::child::{self, Notes};

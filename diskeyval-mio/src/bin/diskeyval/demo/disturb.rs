@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::{Duration, Instant, SystemTime};
 
 use diskeyval_sim::choice::Choices;
-use diskeyval_sim::processes::Passage;
+use diskeyval_sim::internal::processes::Passage;
 
 use super::clock;
 use super::cluster::{Cluster, Halt, name};

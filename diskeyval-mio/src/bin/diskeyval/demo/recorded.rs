@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use diskeyval_sim::timeline::{Cause, Incident, Timeline};
+use diskeyval_sim::internal::timeline::{Cause, Incident, Timeline};
 
 use super::cluster::{id, name};
 use super::disturb::{Disturbance, Hit};

@@ -12,7 +12,7 @@ use std::time::Duration;
 use diskeyval_host::wait;
 use diskeyval_mio::{CloseReason, Error, Event, Notice, Read, Refusal};
 use diskeyval_sim::history::{self, Record};
-use diskeyval_sim::processes::{Request, answer, report, requests};
+use diskeyval_sim::internal::processes::{Request, answer, report, requests};
 
 use super::clients::{Client, Crew, tell, text};
 use super::clock;

@@ -4,8 +4,8 @@ use std::borrow::Cow;
 use std::process::ExitCode;
 use std::time::Instant;
 
-use diskeyval_proto::mutants::{ALL, Mutant, arm, hits};
-use diskeyval_sim::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
+use diskeyval_proto::mutants::{ALL, Mutant, WAITING, arm, hits};
+use diskeyval_sim::internal::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
 
 use super::disk::By;
 use super::hints::{Case, Hints, kept_plan};
@@ -26,7 +26,14 @@ pub(crate) fn mutants(args: &MutantsArgs) -> Result<ExitCode, Failure> {
             return Ok(ExitCode::SUCCESS);
         }
         Some(names) => names.split(',').map(find).collect::<Result<Vec<_>, _>>()?,
-        None => ALL.to_vec(),
+        None => {
+            let waiting: Vec<&str> = WAITING.iter().map(|mutant| mutant.name()).collect();
+            say(format_args!(
+                "not tried until there is a level that the release before lacks: {}",
+                waiting.join(",")
+            ));
+            ALL.iter().copied().filter(|mutant| !WAITING.contains(mutant)).collect()
+        }
     };
     if let Some(scopes) = &args.explore {
         return super::explored::kill_all(&chosen, scopes, args);

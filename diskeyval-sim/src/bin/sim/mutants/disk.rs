@@ -1,6 +1,6 @@
 //! Finds mutants by crashes and corruption, instead of by seeds.
 
-use diskeyval_sim::images::{self, rot};
+use diskeyval_sim::internal::images::{self, rot};
 
 use super::time_limit::TimeLimit;
 use crate::hunt::in_parts;

@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use diskeyval_sim::draw::{Wishes, plan_of};
+use diskeyval_sim::internal::draw::{Wishes, plan_of};
+use diskeyval_sim::internal::shrink::shrink_by;
 use diskeyval_sim::plan::{EXACT, Plan};
 use diskeyval_sim::run::{Ran, Wanted, run};
-use diskeyval_sim::shrink::shrink_by;
 
 use super::hints::{Case, kept_plan};
 use super::search::Search;

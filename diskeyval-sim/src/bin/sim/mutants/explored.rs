@@ -4,7 +4,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use diskeyval_proto::mutants::{Mutant, arm};
-use diskeyval_sim::explore::{Bounds, End, Scope, explore};
+use diskeyval_sim::internal::explore::{Bounds, End, Scope, explore};
 use diskeyval_sim::observe::Violation;
 use diskeyval_sim::plan::Plan;
 use diskeyval_sim::run::{Wanted, run};

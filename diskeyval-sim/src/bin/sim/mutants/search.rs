@@ -6,10 +6,10 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use diskeyval_proto::mutants::{Mutant, arm, hits};
-use diskeyval_sim::draw::{FIRST_UNDER_LOAD, Wishes};
-use diskeyval_sim::hunt::{Quarry, hunt, run_seed};
-use diskeyval_sim::run::{Wanted, run_without};
-use diskeyval_sim::{procedures, replicas};
+use diskeyval_sim::internal::draw::{FIRST_UNDER_LOAD, WITH_DISCOVERY, Wishes};
+use diskeyval_sim::internal::hunt::{Quarry, hunt, run_seed};
+use diskeyval_sim::internal::procedures;
+use diskeyval_sim::internal::run::{Wanted, run_without};
 
 use super::disk::By;
 use super::hints::{Case, kept_plan};
@@ -23,10 +23,10 @@ const KINDS: [Range<u64>; 7] = [
     0..FIRST_UNDER_LOAD,
     FIRST_UNDER_LOAD..procedures::FIRST,
     procedures::FIRST..2 * procedures::FIRST,
-    replicas::SEEDS,
-    replicas::SEEDS.end..replicas::SEEDS.end + (1 << 60),
-    replicas::SEEDS.end + (1 << 60)..replicas::SEEDS.end + (2 << 60),
-    replicas::SEEDS.end + (2 << 60)..replicas::SEEDS.end + (3 << 60),
+    WITH_DISCOVERY,
+    WITH_DISCOVERY.end..WITH_DISCOVERY.end + (1 << 60),
+    WITH_DISCOVERY.end + (1 << 60)..WITH_DISCOVERY.end + (2 << 60),
+    WITH_DISCOVERY.end + (2 << 60)..WITH_DISCOVERY.end + (3 << 60),
 ];
 
 /// A space is given up after so many of its cases have failed without the mutant, too.

@@ -5,10 +5,8 @@ use core::time::Duration;
 
 use crate::schedule::plan::text::{number, parse_span, write_span};
 
-/// A value that fits into 32 bits, and into one word of a schedule.
+/// A value that fits into one word of a schedule.
 pub(super) trait Parameter: Copy + PartialOrd {
-    fn to_bits(self) -> u32;
-    fn from_bits(bits: u32) -> Self;
     fn parse(word: &str) -> Result<Self, String>;
     fn text(self) -> String;
 
@@ -22,14 +20,6 @@ pub(super) trait Parameter: Copy + PartialOrd {
 }
 
 impl Parameter for u32 {
-    fn to_bits(self) -> u32 {
-        self
-    }
-
-    fn from_bits(bits: u32) -> u32 {
-        bits
-    }
-
     fn parse(word: &str) -> Result<u32, String> {
         number(word)
     }
@@ -40,14 +30,6 @@ impl Parameter for u32 {
 }
 
 impl Parameter for bool {
-    fn to_bits(self) -> u32 {
-        self.into()
-    }
-
-    fn from_bits(bits: u32) -> bool {
-        bits != 0
-    }
-
     fn parse(word: &str) -> Result<bool, String> {
         match word {
             "yes" | "no" => Ok(word == "yes"),
@@ -62,17 +44,9 @@ impl Parameter for bool {
 
 /// In whole microseconds, up to 71 minutes.
 impl Parameter for Duration {
-    fn to_bits(self) -> u32 {
-        u32::try_from(self.as_micros()).unwrap_or(u32::MAX)
-    }
-
-    fn from_bits(bits: u32) -> Duration {
-        Duration::from_micros(bits.into())
-    }
-
     fn parse(word: &str) -> Result<Duration, String> {
         let span = parse_span(word)?;
-        let fits = Duration::from_bits(span.to_bits()) == span;
+        let fits = span.subsec_nanos().is_multiple_of(1_000) && u32::try_from(span.as_micros()).is_ok();
         fits.then_some(span)
             .ok_or_else(|| format!("{word:?} does not fit: say whole microseconds, up to an hour"))
     }
@@ -84,7 +58,7 @@ impl Parameter for Duration {
 
 /// A set of nodes, as bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
-pub(crate) struct Group(pub(crate) u32);
+pub struct Group(pub(crate) u32);
 
 impl Group {
     pub(crate) fn contains(self, node: usize) -> bool {
@@ -93,14 +67,6 @@ impl Group {
 }
 
 impl Parameter for Group {
-    fn to_bits(self) -> u32 {
-        self.0
-    }
-
-    fn from_bits(bits: u32) -> Group {
-        Group(bits)
-    }
-
     fn parse(word: &str) -> Result<Group, String> {
         u32::from_str_radix(word, 2).map(Group).map_err(|_| format!("{word:?} is no set of bits"))
     }

@@ -4,7 +4,7 @@ use super::parameter::Parameter;
 
 /// What the platform does to the replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
-pub(crate) enum Scenario {
+pub enum Scenario {
     /// It starts them together, and leaves them alone.
     Steady,
     Founding,
@@ -97,14 +97,6 @@ impl Scenario {
 }
 
 impl Parameter for Scenario {
-    fn to_bits(self) -> u32 {
-        self as u32
-    }
-
-    fn from_bits(bits: u32) -> Scenario {
-        Scenario::ALL[bits as usize % Scenario::ALL.len()].0
-    }
-
     fn parse(word: &str) -> Result<Scenario, String> {
         let found = Scenario::ALL.iter().find(|(_, name)| *name == word);
         let names = || Scenario::ALL.map(|(_, name)| name).join(", ");

@@ -9,7 +9,7 @@ use std::mem;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Change, Found, Lookup, Mutant, ViewExt, is};
-use diskeyval_proto::{Error, Instant, KeyRange, Read, Refusal, Request, Versioned, View};
+use diskeyval_proto::{Error, Instant, Read, Request, Versioned, View};
 
 use super::Accesses;
 use crate::api::handle::{Handle, answered};

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use diskeyval_core::host::{Added, Swap};
-use diskeyval_core::{Batch, Error, Expect, Op, OpResult, Read, Refusal};
+use diskeyval_core::{Batch, Expect, Op, OpResult, Read, Refusal};
 
 use super::super::calls::{Change, Client, Parcel, ParcelChange};
 use super::super::fixture::{Fixture, end_all, refused, value};
