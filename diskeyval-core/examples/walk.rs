@@ -4,7 +4,7 @@
 //! cargo run --release -p diskeyval-core --example walk
 //! ```
 //!
-//! Without the one line that calls the borrowing walk, this file also compiles with 0.1.5. `docs/src/benchmarks.md` compares the two.
+//! `docs/src/benchmarks.md` has the figures.
 
 #![allow(clippy::print_stdout)]
 // It drives the core from outside, and measures real time.

@@ -16,7 +16,7 @@ use crate::error::StartError;
 use crate::log::{self, warn};
 use crate::takeover::take_over;
 
-/// The name of the lock file, which always stays. Releases up to 0.1.5 lock only this file, and not every system can lock a directory.
+/// The name of the lock file, which always stays. Not every system can lock a directory, and the first releases lock only this file.
 const LOCK: &str = "lock";
 
 /// The prefix of files that are not complete yet.

@@ -1,6 +1,6 @@
 //! Backups: all keys at one revision, as a stream of bytes.
 //!
-//! A backup is a header with its date (`backup/date.rs`), followed by a snapshot (`snapshot.rs`). Backups of 0.1.2 and earlier
+//! A backup is a header with its date (`backup/date.rs`), followed by a snapshot (`snapshot.rs`). Backups of the first releases
 //! have no header. The core has no wall clock, so a driver supplies the time of day, and the state itself never depends on it.
 
 mod date;
@@ -119,7 +119,7 @@ impl Backup {
             .view_at(self.date.map_or(0, |date| date.time).max(self.snapshot.machine.expiries().time()))
     }
 
-    /// Returns when the backup was made, as the time since 1970 (UTC). Backups of 0.1.2 and earlier have no date.
+    /// Returns when the backup was made, as the time since 1970 (UTC). Backups of the first releases have no date.
     pub fn date(&self) -> Option<Duration> {
         self.date.map(|date| Duration::from_millis(date.since_1970))
     }

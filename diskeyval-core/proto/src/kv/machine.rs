@@ -743,7 +743,7 @@ pub(super) mod tests {
         assert_eq!(machine.get(b"k").map(Found::to_bytes), Some(bytes("second")));
     }
 
-    /// A node that goes back to 0.1.5 needs the memory that the quota counts.
+    /// Members of different releases must count alike.
     #[test]
     fn packing_lowers_the_memory_and_not_the_count() {
         let mut machine = founded();

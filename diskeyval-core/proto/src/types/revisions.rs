@@ -12,7 +12,7 @@ const LEAP: u64 = 1 << 40;
 /// No cluster writes a million entries a second for long.
 const PER_SECOND: u128 = 1 << 20;
 
-/// The ceiling in 1970. Up to 0.1.4, each recovery and restore added a leap to the date, and this clears 63 of them. The ceiling
+/// The ceiling in 1970. In the first releases, each recovery and restore added a leap to the date, and this clears 63 of them. The ceiling
 /// stays below 2^53 until the year 2240.
 const BASE: u64 = 1 << 46;
 
@@ -58,7 +58,7 @@ mod tests {
 
     proptest! {
         /// Each cluster runs for some milliseconds. Then it is recovered from a survivor that lags, or any backup is restored. The
-        /// first steps are those of 0.1.4.
+        /// first steps are those of the first releases.
         #[test]
         fn revisions_rise_through_any_sequence(
             released in 0..30_usize,

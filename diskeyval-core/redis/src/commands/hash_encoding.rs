@@ -10,7 +10,7 @@
 //! of their fields, a hash of 32 bits, whose highest bits are the *bucket* of a record. The index has the bytes of the buckets as a
 //! Fenwick tree. So a read adds up a few sizes to find its bucket, and a write changes a few.
 //!
-//! Releases before 0.1.3 read the records, and ignore the index. A hash that they have written gets an index with its next write.
+//! The first releases wrote no index. Such a hash gets one with its next write.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;

@@ -70,7 +70,7 @@ fn an_outage_counts_for_an_eighth_of_what_is_left() {
     assert_eq!(expiries.max_time_jump(), 120_000);
 }
 
-/// The order of expiry of 0.1.5, which is replicated: one sorted set of time, kind and name.
+/// The order of expiry, which is replicated: one sorted set of time, kind and name.
 #[derive(Default)]
 struct Released {
     keys: BTreeMap<Bytes, KeyExpiry>,

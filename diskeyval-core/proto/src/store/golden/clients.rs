@@ -1,4 +1,4 @@
-//! The same with writes of clients, and their sessions in the state: since 0.1.1.
+//! The same with writes of clients, and their sessions in the state.
 
 use alloc::boxed::Box;
 

@@ -1,5 +1,4 @@
 //! Files with batches, a lease and keys that expire: the superblock has format 2, and the snapshot stream version 2.
-//! Both are written since 0.1.1.
 
 use super::*;
 use crate::types::{Batch, Expect, LeaseAction, LeaseId, Level, Op, Operations};

@@ -16,12 +16,12 @@ fn numbered(count: usize) -> Vec<(Bytes, Bytes)> {
     (0..count).map(|number| (format!("f{number}").into(), format!("v{number}").into())).collect()
 }
 
-/// Returns a hash as 0.1.2 writes it.
+/// Returns a hash as the first releases wrote it.
 fn released(pairs: &[(Bytes, Bytes)]) -> Hash {
     Hash::parse(Some([MARK, &encoded(&pairs)].concat().into())).expect("a hash")
 }
 
-/// Reads a hash as 0.1.2 does.
+/// Reads a hash as the first releases did.
 fn as_released(hash: &Hash) -> BTreeMap<Bytes, Bytes> {
     postcard::from_bytes::<Vec<(Bytes, Bytes)>>(&hash.stored[MARK.len()..])
         .expect("pairs")
