@@ -231,7 +231,7 @@ fn an_observer_of_each_release_works_with_members_of_the_other() {
             command.args([
                 "node",
                 "--discover",
-                &names.join(","),
+                &names[..8.max(which + 1)].join(","),
                 "--listen",
                 &names[which],
                 "--voters",

@@ -211,7 +211,7 @@ impl Open {
             return match Frame::parse(&body) {
                 Ok(Frame::Client(message)) => Ok(Some(message)),
                 Ok(Frame::Ping) => continue,
-                Ok(Frame::Goodbye { reason }) => Err(CloseReason::Goodbye(reason)),
+                Ok(Frame::Goodbye { reason }) => Err(CloseReason::of_goodbye(reason)),
                 Ok(_) => Err(CloseReason::OutOfPlace),
                 Err(_) => Err(CloseReason::Malformed),
             };

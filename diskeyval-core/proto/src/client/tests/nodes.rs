@@ -76,7 +76,7 @@ fn a_client_that_is_too_old_is_told_how_to_upgrade() {
 fn the_goodbye_of_a_node_that_is_too_old_gets_the_remedy_once() {
     let of_old_node = "it speaks versions 7 to 7 of the protocol, and this node none of them".into();
     for text in [of_old_node, CloseReason::Version { theirs: (1, 6) }.to_string()] {
-        assert_eq!(CloseReason::Goodbye(text).to_string().matches("upgrade the older program").count(), 1);
+        assert_eq!(CloseReason::of_goodbye(text).to_string().matches("upgrade the older program").count(), 1);
     }
 }
 

@@ -133,6 +133,12 @@ pub enum CloseReason {
 }
 
 impl CloseReason {
+    /// Returns the reason for the goodbye that a client has got. A node that is too old for it names no remedy, so this adds one.
+    pub(crate) fn of_goodbye(text: String) -> CloseReason {
+        let lacks_remedy = text.ends_with(NO_COMMON_VERSION);
+        CloseReason::Goodbye(if lacks_remedy { alloc::format!("{text}: {HOW_TO_UPGRADE}") } else { text })
+    }
+
     /// Returns `true` if the peer belongs to another cluster whose CA this node trusts.
     pub(crate) fn is_of_another_cluster(&self) -> bool {
         matches!(self, CloseReason::ClusterName { .. } | CloseReason::OtherCluster { .. })
@@ -143,7 +149,7 @@ impl CloseReason {
 const SUPERSEDED: &str = "another life of it was given its seat meanwhile";
 const REPLACED: &str = "another connection to the same node is kept";
 
-/// Every release says this of a version. An older one then names no remedy.
+/// Every release says this of a version.
 const NO_COMMON_VERSION: &str = "of the protocol, and this node none of them";
 const HOW_TO_UPGRADE: &str = "upgrade the older program. Nodes before 0.1.7 must go to 0.1.7 first, or all be stopped and upgraded together";
 
@@ -226,7 +232,6 @@ impl fmt::Display for CloseReason {
             CloseReason::NotReading => f.write_str("it does not read what is sent to it"),
             CloseReason::Starting => f.write_str("the node is only just starting"),
             CloseReason::Stopping => f.write_str("the node stops"),
-            CloseReason::Goodbye(why) if why.ends_with(NO_COMMON_VERSION) => write!(f, "it closed: {why}: {HOW_TO_UPGRADE}"),
             CloseReason::Goodbye(why) => write!(f, "it closed: {why}"),
             // A client wraps the reason of its adapter.
             CloseReason::Broken(why) if why.starts_with("the connection broke") => f.write_str(why),
