@@ -76,7 +76,7 @@ groups:
         expr: increase(diskeyval_persistence_save_failures_total[10m]) + increase(diskeyval_persistence_load_failures_total[10m]) > 0
         labels: {severity: warning}
         annotations: {summary: "The disk is full or failing, or a file is corrupted. Read the log."}
-      # `increase` extrapolates, so three events can exceed 3. Running nodes of 0.1.6 and earlier count handovers, too.
+      # `increase` extrapolates, so three events can exceed 3.
       - alert: DiskeyvalLeaderChanges
         expr: |
           sum by (job, namespace) (increase(diskeyval_failovers_won_total[1h])) > 3.5
