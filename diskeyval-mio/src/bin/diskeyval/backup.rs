@@ -12,7 +12,7 @@ use diskeyval_mio::{Backup, BackupError, KeyRange, restore_named};
 use diskeyval_proto::internal::{BackupSummary, ViewExt};
 
 use crate::args::{BackupCommand, RestoreArgs};
-use crate::commands::save_stream;
+use crate::commands::{for_shell, save_stream};
 use crate::exit::Failure;
 use crate::log;
 use crate::progress::{Counter, Progress};
@@ -98,7 +98,7 @@ pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {
         restored.node,
         restored.cluster,
         restored.revision,
-        data.display()
+        for_shell(&data.to_string_lossy(), "")
     );
     // Stdout may be closed.
     let _ = writeln!(io::stdout(), "{text}\n{}", age(date, now, expired));

@@ -1,6 +1,7 @@
 //! A command stores what was typed, or nothing, and its exit code says which.
 
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
+use std::os::unix::net::UnixStream;
 use std::process::{Command, Output, Stdio};
 
 use serde_json::json;
@@ -69,6 +70,56 @@ fn the_input_of_a_node_is_checked_in_the_same_way() {
     }
     assert_eq!(node.json("state"), json!({"k": "v"}));
     assert!(node.ask("set -- k w --ttl 60").starts_with("ok "));
+}
+
+/// These are the lines of the `ctl` of 0.1.7.
+#[test]
+fn the_control_socket_takes_what_ctl_has_checked_or_escaped() {
+    let dir = Scratch::new();
+    let mut node =
+        Node::of(diskeyval().args(["node", "--alone", "--proposal-timeout-ms", "60s", "--data", dir.path()]));
+    node.set("k", "v");
+    let socket = UnixStream::connect(dir.file("control.sock")).expect("it listens");
+    let mut answers = BufReader::new(&socket).lines();
+    let mut ask = |line: &str| {
+        writeln!(&socket, "{line}").expect("it reads");
+        answers.next().expect("an answer").expect("text")
+    };
+    for (line, answer) in [
+        ("set k --verbose", "ok "),
+        ("set -- v", "ok "),
+        (r#"["set","--","a b","\\xff\\n"]"#, "ok "),
+        (r#"batch [{"set":"\\xff","value":"C:\\\\x64"}]"#, "{"),
+        (r#"batch [{"set":"typed","value":"C:\\x64\\release"}]"#, "error: "),
+    ] {
+        assert!(ask(line).starts_with(answer), "{line}");
+    }
+    assert_eq!(
+        node.json("state"),
+        json!({"k": "--verbose", "--": "v", "a b": r"\xff\n", r"\xff": r"C:\\x64"})
+    );
+    assert_eq!(ask("quit"), "bye");
+    assert_eq!(node.ended().code(), Some(0));
+}
+
+#[test]
+fn a_file_of_commands_fails_if_a_line_fails_or_is_not_run() {
+    let dev = Dev::start(&[]);
+    dev.ask("ctl", &["set", "k", "v"]);
+    for (input, code) in [("keys k\nsett k w\n", 2), ("set k cut", 2), ("keys k\n", 0)] {
+        // Nobody reads the answers.
+        let (_, stdout) = std::io::pipe().expect("a pipe");
+        let mut child = dev
+            .command("ctl", &[])
+            .stdin(Stdio::piped())
+            .stdout(stdout)
+            .stderr(Stdio::null())
+            .spawn()
+            .expect("it runs");
+        child.stdin.take().expect("piped").write_all(input.as_bytes()).expect("it reads");
+        assert_eq!(child.wait().expect("it ends").code(), Some(code), "{input}");
+    }
+    assert_eq!(dev.ask("ctl", &["get", "k"]), "value v\n");
 }
 
 #[test]
