@@ -13,7 +13,7 @@ use std::process;
 
 use clap::builder::{PathBufValueParser, PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ErrorKind};
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{CommandFactory, FromArgMatches, Parser, ValueEnum};
 use clap_complete::Shell;
 use diskeyval_host::command::{all_commands, describe_command};
 use diskeyval_host::describe_lookalike;
@@ -57,12 +57,12 @@ pub(crate) struct Args {
     pub(crate) pretty: When,
 
     #[command(subcommand)]
-    pub(crate) command: Command,
+    pub(crate) command: Subcommand,
 }
 
 // One variant a line, and what a command takes in a struct of its own.
-#[derive(Debug, Subcommand)]
-pub(crate) enum Command {
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum Subcommand {
     Dev(crate::dev::DevArgs),
     Node(Box<NodeArgs>),
     Ctl(CtlArgs),
@@ -268,7 +268,7 @@ pub(crate) struct RestoreArgs {
 }
 
 /// Check or export a backup; `diskeyval ctl backup FILE` writes one
-#[derive(Debug, Subcommand)]
+#[derive(Debug, clap::Subcommand)]
 pub(crate) enum BackupCommand {
     /// Check that a backup is whole, in little memory. Exits with 1 if it is damaged, and 2 if it cannot be read
     Verify {
@@ -291,7 +291,7 @@ pub(crate) enum BackupCommand {
 ///
 /// Reads the files, changes nothing and takes no lock. If a node is running in DIR, the output says so, and may be
 /// slightly outdated.
-#[derive(Debug, Subcommand)]
+#[derive(Debug, clap::Subcommand)]
 #[command(after_help = "\
 Exit codes:
   0  a node can start with these files
@@ -315,18 +315,18 @@ fn node_id(given: &str) -> Result<NodeId, ConfigError> {
     NodeId::new(given)
 }
 
-impl Command {
+impl Subcommand {
     /// The log level if none was given.
     pub(crate) fn log_level(&self) -> LogLevel {
         match self {
             // Its clients would report every replica that ends.
-            Command::Demo(demo) if demo.discover => LogLevel::Error,
+            Subcommand::Demo(demo) if demo.discover => LogLevel::Error,
             // It starts and ends clusters all the time, which is worth no word.
-            Command::Bench(_) => LogLevel::Error,
+            Subcommand::Bench(_) => LogLevel::Error,
             // Each of its nodes would report every event.
-            Command::Dev(_) => LogLevel::Error,
+            Subcommand::Dev(_) => LogLevel::Error,
             // New leaders and recoveries are of this level.
-            Command::Node(_) => LogLevel::Info,
+            Subcommand::Node(_) => LogLevel::Info,
             _ => LogLevel::Warn,
         }
     }

@@ -37,7 +37,7 @@ use diskeyval_host::options::variables::Variables;
 use diskeyval_mio::raise_file_limit;
 use mimalloc::MiMalloc;
 
-use args::{Args, BackupCommand, Command};
+use args::{Args, BackupCommand, Subcommand};
 use exit::Failure;
 
 /// That of glibc keeps the memory of deleted keys for ever, and is slower under load.
@@ -62,52 +62,52 @@ fn run(args: Args) -> Result<(), Failure> {
     if terminal::is_stderr_in_stdout() && prints_a_file(&args.command) {
         log::silence_all_but_errors();
     }
-    if let Command::Node(_) | Command::Dev(_) = args.command {
+    if let Subcommand::Node(_) | Subcommand::Dev(_) = args.command {
         notices::start_queue().map_err(|error| Failure::failed(format!("cannot start a thread: {error}")))?;
     }
-    if let Command::Node(_)
-    | Command::Ctl(_)
-    | Command::Client(_)
-    | Command::Restore(_)
-    | Command::Recover(_) = args.command
+    if let Subcommand::Node(_)
+    | Subcommand::Ctl(_)
+    | Subcommand::Client(_)
+    | Subcommand::Restore(_)
+    | Subcommand::Recover(_) = args.command
     {
         config::environment().iter().flat_map(Variables::warnings).for_each(|warning| log::warning(&warning));
     }
     match args.command {
         // These need few files, and a command that they run with a lock would inherit the limit.
-        Command::Client(_) | Command::Ctl(_) => {}
+        Subcommand::Client(_) | Subcommand::Ctl(_) => {}
         _ => _ = raise_file_limit(),
     }
     match args.command {
-        Command::Backup(command) => backup::run(&command),
-        Command::Bench(bench) => bench::run(&bench),
-        Command::Certs(certs) => certs::run(&certs),
-        Command::Client(client) => client::run(&client),
-        Command::Ctl(ctl) => ctl::run(&ctl),
-        Command::Completion { shell } => args::print_completion(shell),
-        Command::Dev(dev) => dev::run(&dev),
-        Command::Node(node) => node::run(&node),
-        Command::Recover(recover) => recover::run(&recover),
-        Command::Replay(replay) => replay::run(&replay),
-        Command::Restore(restore) => backup::restore(restore),
-        Command::Secret(secret) => secret::run(&secret),
-        Command::Timeline(timeline) => timeline::run(&timeline),
-        Command::Wal(command) => wal::run(&command),
-        Command::Demo(demo) => demo::run(&demo),
-        Command::Failover(failover) => demo::failover(&failover),
-        Command::DemoNode { at } => demo::node(at),
+        Subcommand::Backup(command) => backup::run(&command),
+        Subcommand::Bench(bench) => bench::run(&bench),
+        Subcommand::Certs(certs) => certs::run(&certs),
+        Subcommand::Client(client) => client::run(&client),
+        Subcommand::Ctl(ctl) => ctl::run(&ctl),
+        Subcommand::Completion { shell } => args::print_completion(shell),
+        Subcommand::Dev(dev) => dev::run(&dev),
+        Subcommand::Node(node) => node::run(&node),
+        Subcommand::Recover(recover) => recover::run(&recover),
+        Subcommand::Replay(replay) => replay::run(&replay),
+        Subcommand::Restore(restore) => backup::restore(restore),
+        Subcommand::Secret(secret) => secret::run(&secret),
+        Subcommand::Timeline(timeline) => timeline::run(&timeline),
+        Subcommand::Wal(command) => wal::run(&command),
+        Subcommand::Demo(demo) => demo::run(&demo),
+        Subcommand::Failover(failover) => demo::failover(&failover),
+        Subcommand::DemoNode { at } => demo::node(at),
         #[cfg(unix)]
-        Command::DemoService { client, light } => demo::service(client, light),
+        Subcommand::DemoService { client, light } => demo::service(client, light),
     }
 }
 
 /// Returns `true` if stdout gets a file that a program will read as a whole.
-fn prints_a_file(command: &Command) -> bool {
+fn prints_a_file(command: &Subcommand) -> bool {
     match command {
-        Command::Ctl(ctl) => commands::prints_a_file(&ctl.command),
-        Command::Client(client) => commands::prints_a_file(&client.command),
-        Command::Backup(BackupCommand::Export { to, .. }) => commands::is_stdout(to),
-        Command::Secret(secret) => secret.file().is_none(),
+        Subcommand::Ctl(ctl) => commands::prints_a_file(&ctl.command),
+        Subcommand::Client(client) => commands::prints_a_file(&client.command),
+        Subcommand::Backup(BackupCommand::Export { to, .. }) => commands::is_stdout(to),
+        Subcommand::Secret(secret) => secret.file().is_none(),
         _ => false,
     }
 }

@@ -8,11 +8,13 @@ use diskeyval_host::options::variables::name_of;
 use serde_json::Value;
 
 use super::*;
-use crate::args::{Args, Command};
+use crate::args::{Args, Subcommand};
 
 fn combined(flags: &str, variables: &[(String, String)]) -> Result<Config, String> {
     let words = format!("diskeyval node {flags}");
-    let Command::Node(args) = Args::parse_from(words.split_whitespace()).command else { panic!("{words}") };
+    let Subcommand::Node(args) = Args::parse_from(words.split_whitespace()).command else {
+        panic!("{words}")
+    };
     let given = given(&args, &Variables::of(variables.iter().cloned()));
     given.and_then(|given| combine(args.config.as_deref(), &given)).map_err(|failure| format!("{failure:?}"))
 }
@@ -194,7 +196,7 @@ fn a_replaced_directory_stays_replaced_and_gets_a_warning() {
         assert_eq!(warnings(file, same), [""; 0], "{same}");
     }
     for (variable, count) in [("/volume", 1), ("/data/", 0)] {
-        let Command::Node(args) =
+        let Subcommand::Node(args) =
             Args::parse_from(["diskeyval", "node", "--alone", "--data", "/data"]).command
         else {
             panic!("it is `node`")
