@@ -164,6 +164,7 @@ extend!(OpExt for Op {
     fn with_condition(self, condition: Condition) -> Op { self.with_condition(condition) }
     fn key(&self) -> &Bytes { &self.key }
     fn action(&self) -> &Action { &self.action }
+    fn condition(&self) -> Option<&Condition> { self.condition.as_ref() }
     fn into_parts(self) -> (Bytes, Action, Option<Condition>) { (self.key, self.action, self.condition) }
 });
 
@@ -216,6 +217,7 @@ extend!(UpdateExt for Update {
 });
 
 extend!(ViewExt for View {
+    fn with_updates(&self, updates: &[Update], position: crate::Position) -> View { self.with_updates(updates, position) }
     fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.prefetch(keys) }
     fn has_lease(&self, key: &[u8]) -> bool { self.has_lease(key) }
     fn grows_by(&self, op: &Op) -> bool { self.grows_by(op) }

@@ -328,6 +328,8 @@ mutants! {
     TtlByTimeOfDay, "ttl-by-time-of-day", "H14", "The time that a key has left is calculated by the time of day.";
     RedisEventsMerged, "redis-events-merged", "H15", "Of the commands that share a batch, only the last for each key reports its event.";
     ClientsStayWithoutMajority, "clients-stay-without-majority", "H16", "Redis clients stay connected to a node that has no majority.";
+    RedisMergesWrites, "redis-merges-writes", "H18", "Blind writes of Redis clients to one key share a batch, and so an update.";
+    RedisMergesCommits, "redis-merges-commits", "H18", "Redis transactions that change one key share a batch, and so an update.";
     PatchKeepsChangedBytes, "patch-keeps-changed-bytes", "H17", "A patch of several edits has only the last one.";
     FoundsBesideSilence, "founds-beside-silence", "A1", "A replica founds a cluster although a listed address does not answer.";
     FoundsWithoutGrace, "founds-without-grace", "A1", "A replica founds a cluster as soon as all listed addresses are blank.";

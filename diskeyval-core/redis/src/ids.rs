@@ -15,3 +15,9 @@ impl RequestId {
         *self
     }
 }
+
+impl From<RequestId> for u64 {
+    fn from(request: RequestId) -> u64 {
+        request.0
+    }
+}

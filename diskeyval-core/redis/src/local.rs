@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use diskeyval_proto::inspect::state::State;
-use diskeyval_proto::internal::fixtures::{set_journal, take_journal};
-use diskeyval_proto::{Batch, BatchResult, Incarnation, Instant, NodeId};
+use diskeyval_proto::internal::fixtures::{set_journal, take_journal, update_of, with_predecessor};
+use diskeyval_proto::{Batch, BatchResult, Error, Incarnation, Instant, NodeId, Update, Watched};
 
 use crate::{Answer, Ask, ClientId, Endpoints, RequestId, Server, Settings};
 
@@ -27,6 +27,8 @@ pub struct LocalRedis {
     journal: Option<RequestId>,
     /// How many requests the node has got.
     pub(crate) asked: usize,
+    /// The updates of all batches so far.
+    pub(crate) updates: Vec<Update>,
 }
 
 impl Default for LocalRedis {
@@ -47,7 +49,7 @@ impl LocalRedis {
             CLIENT,
             Endpoints { client: "127.0.0.1:1".into(), local: "127.0.0.1:6379".into(), is_sentinel: false },
         );
-        LocalRedis { server, store, session, writes: 0, journal: None, asked: 0 }
+        LocalRedis { server, store, session, writes: 0, journal: None, asked: 0, updates: Vec::new() }
     }
 
     /// Takes bytes of the client, and returns what it gets.
@@ -83,12 +85,36 @@ impl LocalRedis {
     }
 
     pub(crate) fn answer(&mut self, number: RequestId, ask: Ask) {
+        self.answer_by(number, ask, |local, batch| Ok(local.write(batch)));
+    }
+
+    /// Answers a request. `commit` decides each batch, after the revision of its predecessor was filled in as a leader does.
+    pub(crate) fn answer_by(
+        &mut self,
+        number: RequestId,
+        ask: Ask,
+        mut commit: impl FnMut(&mut LocalRedis, Batch) -> Result<BatchResult, Error>,
+    ) {
         self.asked += 1;
         match ask {
             Ask::View(_) => self.server.answered(number, Answer::Viewed(Ok(self.store.view()))),
             Ask::Batch(batch) => {
-                let result = self.write(batch);
-                self.server.answered(number, Answer::Batched(Ok(result)));
+                let result = commit(self, batch);
+                self.server.answered(number, Answer::Batched(result));
+            }
+            Ask::Chain(links) => {
+                let (mut results, mut predecessor) = (Vec::new(), 0);
+                for link in links {
+                    let before = self.store.applied();
+                    results.push(commit(self, with_predecessor(link, predecessor)));
+                    predecessor = if self.store.applied() > before { self.store.applied() } else { 0 };
+                }
+                self.server.answered(number, Answer::Chained(results));
+            }
+            Ask::Updates(after) => {
+                let updates = self.updates.iter().filter(|update| update.revision > after.revision());
+                let (updates, position) = (updates.cloned().collect(), self.store.view().position());
+                self.server.answered(number, Answer::Updates(Ok(Watched::Updates { updates, position })));
             }
             Ask::Run(job) => self.server.answered(number, Answer::Ran(Some(job.run().into()))),
             Ask::Members => self.server.answered(number, Answer::Members(Ok(BTreeMap::new()))),
@@ -115,6 +141,8 @@ impl LocalRedis {
         self.writes += 1;
         let result = self.store.batch(self.session, self.writes, self.writes, batch);
         self.answer_journal();
-        result.expect("a batch without a mistake").0
+        let (result, updates) = result.expect("a batch without a mistake");
+        self.updates.extend(updates.into_iter().map(update_of));
+        result
     }
 }

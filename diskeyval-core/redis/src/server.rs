@@ -19,10 +19,12 @@ mod connection;
 mod dispatch;
 mod errors;
 mod jobs;
+mod listings;
 mod majority;
 mod pipeline;
 mod reservations;
 mod sentinel;
+mod separation;
 mod session;
 mod subscriptions;
 mod timings;
@@ -36,7 +38,7 @@ use core::time::Duration;
 
 use bytes::{Buf, BytesMut};
 use diskeyval_proto::internal::{BuildIdHasher, Callers, JournalPage, JournalScope, millis};
-use diskeyval_proto::{Batch, BatchResult, Error, Instant, NodeId, Read, View};
+use diskeyval_proto::{Batch, BatchResult, Error, Instant, NodeId, Position, Read, View, Watched};
 use hashbrown::HashMap;
 
 use crate::commands::{Flush, Settings, Shared};
@@ -75,6 +77,10 @@ pub enum Ask {
     View(Read),
     /// Commits a batch.
     Batch(Batch),
+    /// Commits batches as the links of a chain: in each, the expected revision 0 stands for the revision of the one before.
+    Chain(Vec<Batch>),
+    /// Returns the updates of all keys after a position, without waiting for any.
+    Updates(Position),
     /// Waits for the next page of the journal, or ends the journal.
     Journal(Option<JournalScope>),
     /// Finds out to which members the node is connected.
@@ -90,6 +96,10 @@ pub enum Answer {
     Viewed(Result<View, Error>),
     /// The answer to [`Ask::Batch`].
     Batched(Result<BatchResult, Error>),
+    /// The answer to [`Ask::Chain`]: the result of each link.
+    Chained(Vec<Result<BatchResult, Error>>),
+    /// The answer to [`Ask::Updates`].
+    Updates(Result<Watched, Error>),
     /// The answer to [`Ask::Journal`].
     Journal(Result<Box<JournalPage>, Error>),
     /// The answer to [`Ask::Members`]: each other member, and whether there is a connection to it.
@@ -103,12 +113,14 @@ pub enum Answer {
 enum InFlight {
     Writes(WriteBatch),
     /// The writes are committed, and a counter has refused its value. A view shows whether that is a hash.
-    Types(WriteBatch, BatchResult),
+    Types(WriteBatch),
     /// The writes were refused for the quota. A view shows which of them do not grow the state.
     OverQuota(WriteBatch, Error),
     /// A view, and the clients that wait for it.
     View(Queue, Vec<ClientId>),
     Commit(Commit),
+    /// The updates between the view and the commit of a block that lists keys.
+    Listings(pipeline::Attempt),
     /// The batch that makes the reservation of this node.
     Reservation,
     /// A view that shows whose turn it is.
@@ -351,21 +363,27 @@ impl Server {
     pub fn answered(&mut self, request: RequestId, answer: Answer) {
         self.has_changed = true;
         match &answer {
-            Answer::Batched(Ok(_)) => self.majority.confirm(),
-            Answer::Viewed(Err(error)) | Answer::Batched(Err(error)) => self.note_error(error),
+            Answer::Viewed(Err(error)) => self.note_error(error),
+            Answer::Batched(result) => self.note_result(result),
+            Answer::Chained(results) => results.iter().for_each(|result| self.note_result(result)),
             _ => {}
         }
         match (self.in_flight.remove(&request), answer) {
-            (Some(InFlight::Writes(batch)), Answer::Batched(result)) => self.on_writes(batch, result),
-            (Some(InFlight::Types(batch, result)), Answer::Viewed(view)) => {
-                self.reply_to_writes(batch, Ok(result), view.ok())
-            }
+            (Some(InFlight::Writes(batch)), Answer::Batched(result)) => self.on_writes(batch, [result]),
+            (Some(InFlight::Writes(batch)), Answer::Chained(results)) => self.on_writes(batch, results),
+            (Some(InFlight::Types(batch)), Answer::Viewed(view)) => self.reply_to_writes(batch, view.ok()),
             (Some(InFlight::OverQuota(batch, error)), Answer::Viewed(view)) => {
                 self.send_what_fits(batch, error, view.ok())
             }
             (Some(InFlight::View(queue, ids)), Answer::Viewed(view)) => self.on_view(queue, ids, view),
             (Some(InFlight::Commit(commit)), Answer::Batched(result)) => {
-                self.commits.finished.push_back((commit, result))
+                self.commits.finished.push_back((commit, alloc::vec![result]))
+            }
+            (Some(InFlight::Commit(commit)), Answer::Chained(results)) => {
+                self.commits.finished.push_back((commit, results))
+            }
+            (Some(InFlight::Listings(attempt)), Answer::Updates(watched)) => {
+                self.on_updates(attempt, watched)
             }
             (Some(InFlight::Reservation), Answer::Batched(_)) => self.reservations.is_asking = false,
             (Some(InFlight::Turn), Answer::Viewed(view)) => self.on_turn(view.ok()),
@@ -380,6 +398,17 @@ impl Server {
                 log!(error, ?in_flight, ?answer, "an answer does not fit its request");
             }
         }
+    }
+
+    fn note_result(&mut self, result: &Result<BatchResult, Error>) {
+        match result {
+            Ok(_) => self.majority.confirm(),
+            Err(error) => self.note_error(error),
+        }
+    }
+
+    fn ask_chain(&mut self, links: Vec<Batch>, purpose: InFlight) {
+        self.ask(<[Batch; 1]>::try_from(links).map_or_else(Ask::Chain, |[batch]| Ask::Batch(batch)), purpose);
     }
 
     fn ask(&mut self, ask: Ask, purpose: InFlight) -> RequestId {

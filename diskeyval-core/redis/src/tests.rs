@@ -15,6 +15,7 @@ mod spaces;
 mod stalled_clients;
 mod subscribers;
 mod timings;
+mod updates;
 mod watch;
 
 use alloc::string::{String, ToString};
@@ -464,25 +465,48 @@ fn a_request_can_change_1024_keys() {
     check("DBSIZE", ":1\r\n");
 }
 
-/// Of a transaction that looks at all keys, only those that it names are sure to be the same when it commits.
 #[test]
-fn a_transaction_sees_one_state_of_all_keys() {
+fn a_transaction_lists_the_keys_of_the_moment_of_its_commit() {
     let mut local = LocalRedis::default();
     let requests =
         ["MULTI", "SET mine 1", "DBSIZE", "KEYS *", "SCAN 0", "DEL mine", "RANDOMKEY", "SET mine 2", "EXEC"];
     local.server.receive(CLIENT, &requests.map(request).concat());
     let view = local.server.work();
-    _ = local.write(Op::set("first", "1").into());
+    _ = local.write([Op::set("first", "1"), Op::set("gone", "1")].into());
     view.into_iter().for_each(|(number, ask)| local.answer(number, ask));
     let commit = local.server.work();
-    // This comes too late for it.
-    _ = local.write(Op::set("second", "1").into());
+    _ = local.write([Op::set("second", "1"), Op::set("third", "1"), Op::delete("gone")].into());
     commit.into_iter().for_each(|(number, ask)| local.answer(number, ask));
+    _ = local.write(Op::set("too late", "1").into());
     let replies = String::from_utf8(local.read()).expect("text");
-    let keys = "*2\r\n$5\r\nfirst\r\n$4\r\nmine\r\n";
-    let expected = format!("*7\r\n+OK\r\n:2\r\n{keys}*2\r\n$1\r\n0\r\n{keys}:1\r\n$5\r\nfirst\r\n+OK\r\n");
-    assert!(replies.ends_with(&expected), "{replies}");
-    assert_eq!(ask(&mut local, &request("DBSIZE")), ":3\r\n");
+    let keys = "*4\r\n$5\r\nfirst\r\n$4\r\nmine\r\n$6\r\nsecond\r\n$5\r\nthird\r\n";
+    let expected = format!("*7\r\n+OK\r\n:4\r\n{keys}*2\r\n$1\r\n0\r\n{keys}:1\r\n$");
+    assert!(replies.contains(&expected) && !replies.contains("gone"), "{replies}");
+    assert_eq!(ask(&mut local, &request("DBSIZE")), ":5\r\n");
+}
+
+/// As clients do that take one of so many slots.
+#[test]
+fn of_two_transactions_that_add_a_key_and_count_one_sees_the_other() {
+    let mut local = LocalRedis::default();
+    let ids = [CLIENT, connect(&mut local, 8)];
+    for id in ids {
+        local
+            .server
+            .receive(id, &["MULTI", &format!("SET {} 1", id.0), "DBSIZE", "EXEC"].map(request).concat());
+    }
+    let counts = ids.map(|id| ask_as(&mut local, id, &[]).lines().last().map(String::from));
+    assert_eq!(counts, [Some(":1".into()), Some(":2".into())]);
+
+    local.server.receive(CLIENT, &["MULTI", "SET k 1", "DBSIZE", "EXEC"].map(request).concat());
+    step(&mut local);
+    _ = local.write(Op::set("other", "1").into());
+    step(&mut local);
+    let (number, _) = local.server.work().remove(0);
+    local
+        .server
+        .answered(number, Answer::Updates(Ok(diskeyval_proto::Watched::Gap { view: local.store.view() })));
+    assert!(ask_as(&mut local, CLIENT, &[]).contains("*2\r\n+OK\r\n-ERR the transaction has taken effect"));
 }
 
 #[test]

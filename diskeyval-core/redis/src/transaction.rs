@@ -1,7 +1,9 @@
 //! A transaction: the keys as one client sees them on a view, with its read set and its write set.
 //!
-//! One transaction serves the next requests of a client's pipeline. Each request is kept or undone as a whole.
+//! One transaction serves the next requests of a client's pipeline. Each request is kept or undone as a whole. A transaction
+//! has one update for each key, so it ends before a request that changes a key again.
 
+mod chain;
 mod delta;
 mod events;
 mod groups;
@@ -18,6 +20,7 @@ use diskeyval_proto::internal::{Change, Mutant, ViewExt, is};
 use diskeyval_proto::{Expiry, MAX_OPERATIONS, View};
 
 use crate::protocol::Failure;
+pub(crate) use chain::{Link, MAX_LINKS, PREDECESSOR};
 use delta::Delta;
 pub(crate) use delta::{Edited, Editor};
 pub(crate) use events::{Event, events_of};
@@ -26,10 +29,13 @@ pub(crate) use keyspace::{DATABASES, Keyspace, RESERVED, locate};
 use sets::Entry;
 pub(crate) use sets::{Limits, OPERATION, ReadWriteSet};
 
+/// The pipelined edits of a value of so many bytes share a transaction, since each commit copies and hashes the whole value.
+const MIN_MERGED: usize = 64 << 10;
+
 pub(crate) struct Transaction<'t> {
     pub(crate) view: &'t View,
     pub(crate) limits: Limits,
-    /// The changes of other clients on the same view. A key from there counts as an own change, since it is not committed yet.
+    /// The changes of earlier transactions on the same view.
     uncommitted: &'t Uncommitted,
     set: ReadWriteSet,
     /// The entries as they were before this request, and before each of its scripts.
@@ -38,12 +44,16 @@ pub(crate) struct Transaction<'t> {
     events_before: usize,
     /// Counts requests and scripts. An entry is in the undo log once for each.
     savepoint: u64,
+    /// Counts requests.
+    request: u64,
     /// The number of entries with a change.
     changes: usize,
     /// How many bytes edits have copied.
     pub(crate) copied: usize,
-    /// Whether the transaction has used changes of other clients.
+    /// Whether the transaction has used keys that earlier transactions have changed, or has to follow one.
     pub(crate) depends_on_others: bool,
+    /// Whether this request has changed a key that an earlier request of the transaction has changed.
+    pub(crate) changes_again: bool,
     /// How often this request has listed keys. No read set covers a list.
     pub(crate) listings: usize,
     /// Whether this request has asked for the revision of a change that is not committed.
@@ -69,7 +79,9 @@ impl<'t> Transaction<'t> {
             undo_log: Vec::new(),
             events_before: 0,
             savepoint: 0,
+            request: 0,
             changes: 0,
+            changes_again: false,
             copied: 0,
             depends_on_others: false,
             listings: 0,
@@ -83,8 +95,33 @@ impl<'t> Transaction<'t> {
 
     /// Returns a copy of the entry of a key, to change it.
     fn entry(&mut self, key: &[u8]) -> Entry {
-        let of_others = || self.uncommitted.get(key).inspect(|_| self.depends_on_others = true);
-        self.set.entries.get(key).or_else(of_others).cloned().unwrap_or_default()
+        self.depends_on_others |= self.uncommitted.get(key).is_some();
+        self.set.entries.get(key).cloned().unwrap_or_default()
+    }
+
+    /// Returns the value of a key from before this transaction, and notes in its entry that the commit has to check it.
+    fn read(&self, key: &[u8], entry: &mut Entry) -> Option<Bytes> {
+        if let Some(changed) = self.uncommitted.get(key) {
+            entry.access.read = Some(changed.value.as_ref().map(|_| PREDECESSOR));
+            entry.uncommitted.clone_from(&changed.value);
+            return changed.value.clone();
+        }
+        let found = self.view.find(key);
+        entry.access.read = Some(found.map(|found| found.revision));
+        found.map(|found| found.to_bytes())
+    }
+
+    /// Returns `true` if this transaction or an earlier one has changed a key.
+    fn is_changed(&self, key: &[u8]) -> bool {
+        self.change_of(key).is_some() || self.uncommitted.get(key).is_some()
+    }
+
+    /// Notes that this request is about to change the key of an entry.
+    fn note_change(&mut self, entry: &mut Entry, may_merge: bool) {
+        if !entry.has_change() {
+            entry.changed_by = self.request;
+        }
+        self.changes_again |= entry.changed_by != self.request && !may_merge;
     }
 
     /// Replaces or removes the entry of a key. Returns the former entry.
@@ -110,7 +147,7 @@ impl<'t> Transaction<'t> {
             return None;
         }
         let mut entry = self.entry(key);
-        let value = entry.access.get(|| self.view.find(key));
+        let value = if entry.has_change() { entry.access.get(|| None) } else { self.read(key, &mut entry) };
         self.record(key, entry);
         value
     }
@@ -118,7 +155,7 @@ impl<'t> Transaction<'t> {
     /// Returns the revision of a key, or `None` if the key is absent.
     pub(crate) fn revision(&mut self, key: &Bytes) -> Result<Option<u64>, Failure> {
         let exists = self.get(key).is_some();
-        if exists && self.change_of(key).is_some() {
+        if exists && self.is_changed(key) {
             self.lacks_revision = true;
             return Err(
                 "ERR the key gets its revision when this request commits: ask in a later request".into()
@@ -130,32 +167,38 @@ impl<'t> Transaction<'t> {
     /// Returns `true` if a watched key has not changed. The commit checks that again.
     pub(crate) fn is_unchanged(&mut self, WatchedKey { key, since, existed }: &WatchedKey) -> bool {
         self.get(key);
+        if self.is_changed(key) {
+            return false;
+        }
         let Some(entry) = self.set.entries.get_mut(key) else { return !existed };
         entry.stays_absent |= !existed;
-        !entry.has_change()
-            && match self.view.find(key) {
-                Some(found) => found.revision <= *since,
-                None => {
-                    !existed && (self.view.is_absent_since(key, *since) || is(Mutant::WatchMissesDeletions))
-                }
-            }
-    }
-
-    /// Returns how long a key still lives, by the clock of the store. `None`: it does not expire, or is absent.
-    pub(crate) fn expires_in(&self, key: &Bytes) -> Option<Duration> {
-        match self.change_of(key) {
-            Some(Change::Set(_, Expiry::After(ttl))) => Some(*ttl),
-            // The store lets a key live a millisecond longer than it was asked to.
-            Some(Change::Set(_, Expiry::Keep)) | None => {
-                Some(self.view.expires_in(key)?.saturating_sub(Duration::from_millis(1)))
-            }
-            Some(_) => None,
+        match self.view.find(key) {
+            Some(found) => found.revision <= *since,
+            None => !existed && (self.view.is_absent_since(key, *since) || is(Mutant::WatchMissesDeletions)),
         }
     }
 
-    /// Returns the revision of a key that this transaction has not changed.
+    /// Returns how long a key still lives, by the clock of the store. `None`: it does not expire, or is absent.
+    pub(crate) fn expires_in(&mut self, key: &Bytes) -> Option<Duration> {
+        let mut expiry = match self.change_of(key) {
+            Some(Change::Set(_, expiry)) => *expiry,
+            Some(Change::Deleted) => Expiry::Never,
+            None => Expiry::Keep,
+        };
+        if let Some(changed) = self.uncommitted.get(key).filter(|_| expiry == Expiry::Keep) {
+            (expiry, self.set.has_read_uncommitted_expiry) = (changed.expiry, true);
+        }
+        match expiry {
+            Expiry::After(ttl) => Some(ttl),
+            // The store lets a key live a millisecond longer than it was asked to.
+            Expiry::Keep => Some(self.view.expires_in(key)?.saturating_sub(Duration::from_millis(1))),
+            _ => None,
+        }
+    }
+
+    /// Returns the revision of a key that no transaction has changed.
     pub(crate) fn committed_revision(&self, key: &[u8]) -> Option<u64> {
-        self.view.find(key).filter(|_| self.change_of(key).is_none()).map(|found| found.revision)
+        self.view.find(key).filter(|_| !self.is_changed(key)).map(|found| found.revision)
     }
 
     pub(crate) fn set(&mut self, key: &Bytes, value: Bytes, expiry: Expiry, event: Event) {
@@ -178,6 +221,11 @@ impl<'t> Transaction<'t> {
 
     fn write(&mut self, key: &Bytes, Edited { value, delta }: Edited, expiry: Expiry, event: Event) {
         let mut entry = self.entry(key);
+        let is_edit = |delta: &Option<Delta>| delta.as_ref().is_some_and(|delta| !delta.keeps_all());
+        let is_large =
+            matches!(&entry.access.change, Some(Change::Set(former, _)) if former.len() >= MIN_MERGED);
+        let may_merge = is_large && is_edit(&entry.delta) && is_edit(&delta);
+        self.note_change(&mut entry, may_merge);
         if entry.has_change()
             && !(delta.is_some() && entry.delta.is_some() && is(Mutant::PatchKeepsChangedBytes))
         {
@@ -186,8 +234,8 @@ impl<'t> Transaction<'t> {
             entry.delta = delta;
         }
         if expiry == Expiry::Keep && !entry.has_change() {
-            // Later commands take the time to live from the view.
-            entry.access.read = Some(self.view.find(key).map(|found| found.revision));
+            // Later commands rely on the time to live that the key has had.
+            self.read(key, &mut entry);
         }
         entry.access.set(value, expiry);
         self.record(key, entry);
@@ -199,7 +247,9 @@ impl<'t> Transaction<'t> {
         let exists = self.get(key).is_some();
         if exists {
             let mut entry = self.entry(key);
-            if self.view.find(key).is_none() {
+            self.note_change(&mut entry, false);
+            let changed = self.uncommitted.get(key);
+            if changed.map_or_else(|| self.view.find(key).is_none(), |changed| changed.value.is_none()) {
                 // By this condition, the commit says that the key came and went.
                 entry.access.read = Some(None);
             }
@@ -215,13 +265,14 @@ impl<'t> Transaction<'t> {
         self.set.events.push((key.clone(), event));
     }
 
-    pub(crate) fn has_changes(&self) -> bool {
-        self.changes > 0
+    /// Returns `true` if the replies have to wait for a commit.
+    pub(crate) fn needs_commit(&self) -> bool {
+        self.changes > 0 || self.depends_on_others
     }
 
     /// Refuses to go on with a request whose changes no commit would take, before they fill the memory.
     pub(crate) fn check_memory(&self) -> Result<(), Failure> {
-        match self.has_changes() && self.set.bytes > 2 * self.limits.max_batch() {
+        match self.needs_commit() && self.set.bytes > 2 * self.limits.max_batch() {
             true => {
                 Err("ERR the keys and changes of the request take too many bytes: change less at once".into())
             }
@@ -232,7 +283,7 @@ impl<'t> Transaction<'t> {
     /// Checks that the changes fit into a batch. `is_shared`: they are those of several requests.
     pub(crate) fn check_size(&self, is_shared: bool) -> Result<(), Failure> {
         let keys = self.set.entries.len();
-        if !self.has_changes() {
+        if !self.needs_commit() {
             Ok(())
         } else if keys > MAX_OPERATIONS {
             Err(format!("ERR a request can change {MAX_OPERATIONS} keys, and this one has {keys} with those that it reads").into())
@@ -247,11 +298,12 @@ impl<'t> Transaction<'t> {
     /// Ends a request. Its read set is of no interest if nothing has changed so far.
     pub(crate) fn keep(&mut self) {
         self.undo_log.clear();
-        if !self.has_changes() {
+        if !self.needs_commit() {
             self.set.clear();
         }
         (self.savepoint, self.events_before) = (self.savepoint + 1, self.set.events.len());
-        (self.listings, self.lacks_revision) = (0, false);
+        (self.listings, self.lacks_revision, self.changes_again) = (0, false, false);
+        self.request += 1;
     }
 
     /// Forgets what the present request has read and changed.
@@ -262,9 +314,9 @@ impl<'t> Transaction<'t> {
         }
     }
 
-    /// Returns what has to be committed: nothing, if no key has changed.
-    pub(crate) fn finish(self) -> ReadWriteSet {
-        if self.has_changes() { self.set } else { ReadWriteSet::default() }
+    /// Returns what has to be committed, if anything.
+    pub(crate) fn finish(self) -> Option<ReadWriteSet> {
+        self.needs_commit().then_some(self.set)
     }
 }
 
@@ -288,7 +340,7 @@ impl Transaction<'_> {
             self.set.events.truncate(start.events);
             for place in start.undo_log..self.undo_log.len() {
                 let (key, former) = self.undo_log[place].clone();
-                let former = former.or_else(|| self.uncommitted.get(&key).cloned()).unwrap_or_default();
+                let former = former.unwrap_or_default();
                 let mut entry = self.entry(&key);
                 (entry.access.change, entry.delta) = (former.access.change, former.delta);
                 self.replace(
@@ -296,7 +348,7 @@ impl Transaction<'_> {
                     Some(entry).filter(|entry| entry.access.read.is_some() || entry.has_change()),
                 );
             }
-        } else if self.has_changes() && is(Mutant::ScriptChecksNothing) {
+        } else if self.changes > 0 && is(Mutant::ScriptChecksNothing) {
             let changed = self.set.entries.values_mut().filter(|entry| entry.has_change());
             changed.for_each(|entry| entry.access.read = None);
         }

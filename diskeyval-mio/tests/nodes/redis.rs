@@ -67,6 +67,48 @@ fn a_value_that_scripts_move_is_neither_lost_nor_doubled_while_nodes_are_killed(
     is_over.store(true, Ordering::Relaxed);
 }
 
+#[test]
+fn a_watch_reports_each_write_of_concurrent_clients_and_one_for_a_transaction() {
+    let ([port], mut command) = (ports(), crate::common::diskeyval());
+    command.args([
+        "node",
+        "--alone",
+        "--proposal-timeout-ms",
+        "60s",
+        "--redis",
+        &format!("127.0.0.1:{port}"),
+    ]);
+    let mut node = Node::of(&mut command);
+    node.set("other", "stays");
+    let mut position = node.json("changes k now")["position"].as_str().expect("a position").to_owned();
+    let rounds = [("SET k #", 1), ("GETSET k #", 1), ("MULTI\r\nSET k hidden\r\nSET k #\r\nEXEC", 6)];
+    for (request, lines) in rounds {
+        let write = |client: usize| {
+            let mut stream = connect(port).expect("it listens");
+            let pipeline: String =
+                (0..50).map(|nth| request.replace('#', &format!("{client}.{nth:02}")) + "\r\n").collect();
+            stream.write_all(format!("{pipeline}PING\r\n").as_bytes()).expect("it reads");
+            let replies: Vec<String> = BufReader::new(stream)
+                .lines()
+                .map_while(Result::ok)
+                .take_while(|line| line != "+PONG")
+                .collect();
+            assert!(
+                replies.len() >= 50 * lines && !replies.iter().any(|line| line.starts_with('-')),
+                "{replies:?}"
+            );
+        };
+        thread::scope(|scope| (0..4).for_each(|client| _ = scope.spawn(move || write(client))));
+        let changes = node.json(&format!("changes k {position}"));
+        position = changes["position"].as_str().expect("a position").to_owned();
+        let updates = changes["updates"].as_array().expect("no gap").iter();
+        let mut values: Vec<&str> = updates.filter_map(|update| update["value"].as_str()).collect();
+        values.sort_by_key(|value| value.as_bytes()[0]);
+        let expected: Vec<String> = (0..200).map(|nth| format!("{}.{:02}", nth / 50, nth % 50)).collect();
+        assert_eq!(values, expected, "{request}");
+    }
+}
+
 /// Connects to `n1` by TLS, with the certificate of `n2` or with none.
 fn secure(dir: &Scratch, port: u16, has_certificate: bool) -> StreamOwned<ClientConnection, TcpStream> {
     secure_with(dir, port, has_certificate, rustls::DEFAULT_VERSIONS)

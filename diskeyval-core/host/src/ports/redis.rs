@@ -99,6 +99,7 @@ impl RedisPort {
             max_key: limits.max_key,
             max_value: limits.max_value,
             buffer_bytes: Some(limits.buffer_bytes),
+            max_writes: Some(limits.max_writes),
             quota: limits.state_bytes.or(limits.default_quotas().map(|[default, ..]| default)).unwrap_or(0),
         };
         let now = since_1970();

@@ -115,6 +115,20 @@ pub fn operations(batch: Batch) -> Vec<Op> {
     batch.into_operations().expect("a good batch").iter().collect()
 }
 
+/// Returns the update of a change, without its previous value.
+pub fn update_of(change: crate::Change) -> Update {
+    let cause = if change.value.is_some() { Cause::Set } else { Cause::Deleted };
+    Update::new(change.key, change.value, change.revision, None, cause)
+}
+
+/// Returns a link of a chain as a leader appends it after the entry with this revision.
+pub fn with_predecessor(link: Batch, revision: u64) -> Batch {
+    let mut operations = link.into_operations().expect("a good batch");
+    operations.fill_in_predecessor(Index(revision));
+    let link = Batch::from(operations.iter().collect::<Vec<Op>>());
+    if operations.independent { link.independent() } else { link }
+}
+
 /// Returns the result of a batch that was applied.
 pub fn applied(revision: u64, results: Vec<OpResult>) -> BatchResult {
     BatchResult::new(revision, true, results)

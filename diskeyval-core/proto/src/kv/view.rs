@@ -75,6 +75,18 @@ impl View {
         }
     }
 
+    /// Returns a view with the keys after some updates. When those keys expire is not updated.
+    pub(crate) fn with_updates(&self, updates: &[Update], position: Position) -> View {
+        let mut view = View { position, lent: Lent::default(), ..self.clone() };
+        for Update { key, value, revision, .. } in updates {
+            match value.clone() {
+                Some(value) => view.map.set(key, &Versioned { value, revision: *revision }),
+                None => view.map.remove(key),
+            };
+        }
+        view
+    }
+
     /// Returns the revision of the last log entry that the view reflects.
     pub fn revision(&self) -> u64 {
         self.position.revision()

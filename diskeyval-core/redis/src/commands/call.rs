@@ -28,6 +28,8 @@ pub(crate) struct Call<'t> {
     pub(super) script_start: Option<Instant>,
     pub(super) interrupt: Option<Interrupt>,
     pub(crate) has_flushed: bool,
+    /// The places of the commands of a `MULTI` block that have listed keys.
+    pub(crate) listing_places: Vec<usize>,
 }
 
 /// Why a script has ended its whole request.
@@ -45,6 +47,8 @@ pub(super) enum Interrupt {
 pub(crate) enum Postponed {
     /// Its result may depend on uncommitted changes that it would not see, or be caused by them. It needs a transaction without any.
     NeedsOwnTransaction,
+    /// It changes a key again, and so belongs into the next transaction.
+    ChangesAgain,
     /// It has a long script.
     NeedsThread,
 }
@@ -63,7 +67,16 @@ impl<'t> Call<'t> {
         caller: Caller,
         room: usize,
     ) -> Call<'t> {
-        Call { keys, shared, caller, room, script_start: None, interrupt: None, has_flushed: false }
+        Call {
+            keys,
+            shared,
+            caller,
+            room,
+            script_start: None,
+            interrupt: None,
+            has_flushed: false,
+            listing_places: Vec::new(),
+        }
     }
 
     /// Returns when the first script of the last request began, if it had one and there is a clock.
@@ -87,7 +100,9 @@ impl<'t> Call<'t> {
             }
             let (mut replies, mut size) = (Vec::with_capacity(multi.commands.len()), 0_usize);
             for words in &multi.commands {
+                let listings = call.keys.listings;
                 let reply = call.reply_to(words);
+                call.listing_places.extend((call.keys.listings > listings).then_some(replies.len()));
                 call.interrupt
                     .take_if(|why| matches!(why, Interrupt::OutOfTime) && is(Mutant::TimeLimitIsScriptError));
                 if call.interrupt.is_some() {
@@ -104,7 +119,7 @@ impl<'t> Call<'t> {
 
     /// Keeps all that a request does, or nothing if the request fails as a whole.
     fn request(&mut self, carry_out: impl FnOnce(&mut Self) -> Outcome) -> Result<Reply, Postponed> {
-        let (follows_changes, database) = (self.keys.has_changes(), self.caller.keyspace.database);
+        let (follows_changes, database) = (self.keys.needs_commit(), self.caller.keyspace.database);
         self.script_start = None;
         let outcome = carry_out(self);
         let is_shared = follows_changes || self.keys.depends_on_others;
@@ -114,6 +129,7 @@ impl<'t> Call<'t> {
                 "TRYAGAIN the request has no effect: its scripts took more than a second on this machine"
                     .into(),
             )),
+            None if self.keys.changes_again => Err(Postponed::ChangesAgain),
             None => match self.keys.check_size(is_shared).and(outcome) {
                 Err(_) if is_shared => Err(Postponed::NeedsOwnTransaction),
                 Ok(_) if is_shared && (self.keys.listings > 0 || self.keys.lacks_revision) => {
@@ -124,6 +140,7 @@ impl<'t> Call<'t> {
         };
         if !matches!(outcome, Ok(Ok(_))) {
             self.keys.undo();
+            self.listing_places.clear();
             self.caller.keyspace.database = database;
         }
         self.keys.keep();

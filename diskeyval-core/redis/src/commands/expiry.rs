@@ -54,7 +54,7 @@ fn after(left: Duration) -> Expiry {
 pub(super) type NewExpiry = Option<Expiry>;
 
 /// Returns the expiry of a key that lives as long as this one.
-pub(super) fn expiry_of(call: &Call<'_>, key: &Bytes) -> Expiry {
+pub(super) fn expiry_of(call: &mut Call<'_>, key: &Bytes) -> Expiry {
     call.keys.expires_in(key).map_or(Expiry::Never, after)
 }
 

@@ -58,6 +58,8 @@ pub struct Settings {
     pub max_value: usize,
     /// The limit `bufferBytes`. `None`: the default.
     pub buffer_bytes: Option<usize>,
+    /// The limit `maxWrites`. `None`: the default.
+    pub max_writes: Option<usize>,
     /// The quota of the cluster in the latest view, or that of this node before the first view; 0 if there is none.
     pub quota: usize,
 }
@@ -65,6 +67,11 @@ pub struct Settings {
 impl Settings {
     pub(crate) fn limits(&self) -> Limits {
         Limits { max_key: self.max_key, max_value: self.max_value }
+    }
+
+    /// Returns how many batches of blind writes may be in flight, and how many later links of commits. The node has other writers, too.
+    pub(crate) fn max_batches(&self) -> usize {
+        self.max_writes.unwrap_or_else(|| diskeyval_proto::Limits::default().max_writes).div_ceil(4)
     }
 
     /// Returns the most bytes that all clients together may have sent or not read yet. Beyond that, each gets only a small share.

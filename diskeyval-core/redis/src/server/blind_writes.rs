@@ -1,27 +1,36 @@
-//! Blind writes of all clients, gathered into one batch whose operations are independent.
+//! Blind writes of all clients, gathered into a batch whose operations are independent. Writes of one key are separated again
+//! (`separation.rs`).
 
+use alloc::collections::VecDeque;
+use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Action, BatchExt, BuildIdHasher, OpExt, ViewExt, is_lock_key};
-use diskeyval_proto::{Batch, BatchResult, Error, Instant, MAX_OPERATIONS, Op, OpResult, Read, View};
+use diskeyval_proto::internal::{Action, BatchExt, BuildIdHasher, Mutant, OpExt, ViewExt, is, is_lock_key};
+use diskeyval_proto::{
+    Batch, BatchResult, Error, Instant, MAX_OPERATIONS, Op, OpResult, Read, Refusal, View,
+};
 use hashbrown::HashSet;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::connection::Activity;
 use super::errors::{is_out_of_memory, reply_text};
+use super::separation::{Separation, chain, separate};
 use super::{Ask, InFlight, MAX_GATHERING, Server};
 use crate::ClientId;
 use crate::commands::{ReplyFrom, Write, WritePlan, is_hash};
 use crate::protocol::{Failure, Reply};
-use crate::transaction::OPERATION;
+use crate::transaction::{MAX_LINKS, OPERATION};
 
 /// The next batch.
 #[derive(Debug, Default)]
 pub(super) struct BlindWrites {
-    /// How many batches were sent before it, and how many of them have no answer yet.
+    /// How many were gathered before it.
     number: u64,
+    /// How many batches have no answer yet.
     in_flight: usize,
+    /// Earlier writes that wait until fewer batches are in flight, and until when.
+    backlog: VecDeque<(WriteBatch, Instant)>,
     /// When its first write arrived.
     since: Option<Instant>,
     ops: Vec<Op>,
@@ -39,13 +48,40 @@ struct Part {
     operations: usize,
 }
 
-/// A batch that was sent.
+/// Requests that are answered together: those of one batch, or those of one client that need a chain.
 #[derive(Debug)]
 pub(super) struct WriteBatch {
-    batch: Batch,
     parts: Vec<Part>,
-    /// How often the batch was refused for the quota.
+    /// How many parts have ended, and the results of their operations.
+    ended: usize,
+    results: Vec<OpResult>,
+    /// The operations of the other parts.
+    batch: Batch,
+    /// The most links of the next chain; `None` if the parts need no chain.
+    max_links: Option<usize>,
+    /// The number of parts in each link that is in flight.
+    links: Vec<usize>,
+    /// How often the writes were refused for the quota.
     refusals: u8,
+}
+
+impl Part {
+    fn fail(&mut self, why: &Failure) {
+        if self.operations > 0 {
+            (self.reply, self.operations) = (ReplyFrom::Constant(Reply::Error(why.clone())), 0);
+        }
+    }
+}
+
+impl WriteBatch {
+    fn new(ops: Vec<Op>, parts: Vec<Part>, is_chained: bool) -> WriteBatch {
+        let (batch, max_links) = (Batch::from(ops).independent(), is_chained.then_some(MAX_LINKS));
+        WriteBatch { parts, ended: 0, results: Vec::new(), batch, max_links, links: Vec::new(), refusals: 0 }
+    }
+
+    fn open_parts(&mut self) -> &mut [Part] {
+        &mut self.parts[self.ended..]
+    }
 }
 
 /// Whether a write has become a part of the next batch.
@@ -132,6 +168,7 @@ impl Server {
         if self.writes.due_at().is_some_and(|due| self.writes.in_flight == 0 || due <= self.now) {
             self.send_writes();
         }
+        self.send_backlog();
     }
 
     fn send_writes(&mut self) {
@@ -141,29 +178,107 @@ impl Server {
         }
         (writes.number, writes.bytes) = (writes.number + 1, 0);
         writes.counters.clear();
-        let (batch, parts) =
-            (Batch::from(core::mem::take(&mut writes.ops)).independent(), core::mem::take(&mut writes.parts));
-        self.send_batch(WriteBatch { batch, parts, refusals: 0 });
+        let (ops, parts) = (core::mem::take(&mut writes.ops), core::mem::take(&mut writes.parts));
+        let deadline = self.now + self.timeout;
+        let requests = parts.iter().map(|part| (part.client, part.operations));
+        let may_repeat = parts.len() > 1 && !is(Mutant::RedisMergesWrites);
+        match may_repeat.then(|| separate(requests, &ops)).flatten() {
+            None => writes.backlog.push_back((WriteBatch::new(ops, parts, false), deadline)),
+            Some(Separation { batch_of, are_chained }) => {
+                let mut batches: Vec<(Vec<Op>, Vec<Part>)> =
+                    are_chained.iter().map(|_| Default::default()).collect();
+                let mut ops = ops.into_iter();
+                for (part, batch) in parts.into_iter().zip(batch_of) {
+                    batches[batch].0.extend(ops.by_ref().take(part.operations));
+                    batches[batch].1.push(part);
+                }
+                for ((ops, parts), is_chained) in batches.into_iter().zip(are_chained) {
+                    writes.backlog.push_back((WriteBatch::new(ops, parts, is_chained), deadline));
+                }
+            }
+        }
+        self.send_backlog();
         if self.reservations.is_read_due(self.now) {
             self.ask_empty_view();
         }
     }
 
-    fn send_batch(&mut self, writes: WriteBatch) {
-        self.writes.in_flight += 1;
-        self.ask(Ask::Batch(writes.batch.clone()), InFlight::Writes(writes));
+    fn send_backlog(&mut self) {
+        while self.writes.in_flight < self.shared.settings.max_batches()
+            && let Some((writes, deadline)) = self.writes.backlog.pop_front()
+        {
+            if self.now < deadline {
+                self.send_batch(writes);
+            } else {
+                self.fail_writes(writes, &reply_text(&Refusal::Overloaded { limit: "maxWrites" }.into()));
+            }
+        }
     }
 
-    /// Takes the result of a batch.
-    pub(super) fn on_writes(&mut self, mut writes: WriteBatch, result: Result<BatchResult, Error>) {
-        self.writes.in_flight -= 1;
-        match result {
-            Ok(result) if result.results.contains(&OpResult::NotANumber) => {
-                self.ask(Ask::View(Read::Local), InFlight::Types(writes, result));
+    /// Sends the parts that have not ended, or as many of them as one chain takes.
+    fn send_batch(&mut self, mut writes: WriteBatch) {
+        let links;
+        (links, writes.links) = match writes.max_links {
+            None => (vec![writes.batch.clone()], vec![writes.open_parts().len()]),
+            Some(max_links) => {
+                let room = self.shared.settings.max_batches().saturating_sub(self.writes.in_flight);
+                let ops = writes.batch.operations();
+                chain(writes.open_parts().iter().map(|part| part.operations), ops, max_links.min(room))
+                    .into_iter()
+                    .unzip()
             }
+        };
+        self.writes.in_flight += links.len();
+        self.ask_chain(links, InFlight::Writes(writes));
+    }
+
+    /// Takes the result of a batch, or the results of the links of a chain.
+    pub(super) fn on_writes(
+        &mut self,
+        mut writes: WriteBatch,
+        results: impl IntoIterator<Item = Result<BatchResult, Error>>,
+    ) {
+        let links = core::mem::take(&mut writes.links);
+        self.writes.in_flight -= links.len();
+        let (mut ended_ops, mut has_failed, mut over_quota) = (0, false, None);
+        // After a link without effect, no later one has had any.
+        for (position, (count, result)) in links.into_iter().zip(results).enumerate() {
+            let operations: usize = writes.open_parts()[..count].iter().map(|part| part.operations).sum();
+            match result {
+                Ok(result) if position == 0 => writes.results.extend(result.results),
+                Ok(result) => match &result.results[..] {
+                    [OpResult::Matched, own @ ..] => writes.results.extend(own),
+                    _ => break,
+                },
+                Err(error) if is_out_of_memory(&error) => {
+                    over_quota = Some(error);
+                    break;
+                }
+                Err(Error::Refused(Refusal::Overloaded { .. })) if position > 0 => break,
+                Err(error) => {
+                    let why = reply_text(&error);
+                    writes.open_parts()[..count].iter_mut().for_each(|part| part.fail(&why));
+                    has_failed = true;
+                }
+            }
+            (writes.ended, ended_ops) = (writes.ended + count, ended_ops + operations);
+            // Links after a failed check are logged in vain.
+            writes.max_links = writes.max_links.map(|_| (2 * (position + 1)).min(MAX_LINKS));
+        }
+        if writes.open_parts().is_empty() {
+            return self.end_writes(writes);
+        }
+        if ended_ops > 0 {
+            writes.batch = Batch::from(writes.batch.operations().split_off(ended_ops)).independent();
+        }
+        match over_quota {
+            _ if has_failed => {
+                self.fail_writes(writes, &"TRYAGAIN an earlier write of the pipeline has failed".into())
+            }
+            None => self.send_batch(writes),
             // The leader refuses a batch as a whole. So that a `DEL` succeeds beside any number of failing `SET`s, the requests that do
             // not grow the state are sent again.
-            Err(error) if is_out_of_memory(&error) && writes.parts.len() > 1 && writes.refusals < 2 => {
+            Some(error) if writes.open_parts().len() > 1 && writes.refusals < 2 => {
                 writes.refusals += 1;
                 match writes.refusals {
                     1 => _ = self.ask(Ask::View(Read::Local), InFlight::OverQuota(writes, error)),
@@ -171,7 +286,7 @@ impl Server {
                     _ => self.send_what_fits(writes, error, None),
                 }
             }
-            result => self.reply_to_writes(writes, result, None),
+            Some(error) => self.fail_writes(writes, &reply_text(&error)),
         }
     }
 
@@ -179,41 +294,47 @@ impl Server {
     pub(super) fn send_what_fits(&mut self, mut writes: WriteBatch, error: Error, view: Option<View>) {
         let fits =
             |op: &Op| view.as_ref().map_or(matches!(op.action(), Action::Delete), |view| !view.grows_by(op));
-        let (mut all, mut kept) = (writes.batch.operations().into_iter(), Vec::new());
-        for part in &mut writes.parts {
+        let (mut all, mut kept, why) =
+            (writes.batch.operations().into_iter(), Vec::new(), reply_text(&error));
+        for part in writes.open_parts() {
             let mut ops: Vec<Op> = all.by_ref().take(part.operations).collect();
             if ops.iter().all(fits) {
                 kept.append(&mut ops);
             } else {
-                (part.reply, part.operations) = (ReplyFrom::Constant(Reply::Error(reply_text(&error))), 0);
+                part.fail(&why);
             }
         }
         if kept.is_empty() {
-            self.reply_to_writes(writes, Err(error), None);
+            self.fail_writes(writes, &why);
         } else {
             self.send_batch(WriteBatch { batch: Batch::from(kept).independent(), ..writes });
         }
     }
 
+    /// Refuses the parts that have not ended.
+    fn fail_writes(&mut self, mut writes: WriteBatch, why: &Failure) {
+        writes.open_parts().iter_mut().for_each(|part| part.fail(why));
+        self.end_writes(writes);
+    }
+
+    fn end_writes(&mut self, writes: WriteBatch) {
+        if writes.results.contains(&OpResult::NotANumber) {
+            self.ask(Ask::View(Read::Local), InFlight::Types(writes));
+        } else {
+            self.reply_to_writes(writes, None);
+        }
+    }
+
     /// Replies to the requests of a batch. The view shows the types of counters that are no numbers.
-    pub(super) fn reply_to_writes(
-        &mut self,
-        writes: WriteBatch,
-        result: Result<BatchResult, Error>,
-        view: Option<View>,
-    ) {
+    pub(super) fn reply_to_writes(&mut self, writes: WriteBatch, view: Option<View>) {
         let holds_hash = |key: &Bytes| {
             view.as_ref().and_then(|view| view.find(key)).is_some_and(|found| is_hash(found.value))
         };
-        let mut rest = result.as_ref().map_or(&[][..], |result| &result.results[..]);
+        let mut rest = &writes.results[..];
         for Part { client, reply, operations } in writes.parts {
             let (own, others) = rest.split_at(operations.min(rest.len()));
             rest = others;
-            let reply = match (reply, &result) {
-                (ReplyFrom::Constant(reply), _) => reply,
-                (reply, Ok(_)) => reply.reply(own, holds_hash),
-                (_, Err(error)) => Reply::Error(reply_text(error)),
-            };
+            let reply = reply.reply(own, holds_hash);
             if let Reply::Error(_) = reply
                 && let Some(connection) = self.connections.get_mut(&client)
             {

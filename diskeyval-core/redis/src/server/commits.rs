@@ -10,18 +10,18 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{OpExt, compact, millis};
-use diskeyval_proto::{BatchResult, Error, Instant, MAX_OPERATIONS, Op, Refusal};
+use diskeyval_proto::{Batch, BatchResult, Error, Instant, MAX_OPERATIONS, Op, Refusal};
 
-use super::connection::{Request, Retries};
+use super::connection::{Activity, Request, Retries};
 use super::errors::{is_out_of_memory, reply_text};
-use super::pipeline::Attempt;
+use super::pipeline::{Attempt, by_client};
 use super::reservations::KeyFilter;
 use super::views::Queue;
-use super::{Ask, InFlight, Server};
+use super::{InFlight, Server};
 use crate::ClientId;
 use crate::commands::{Run, table};
 use crate::protocol::{Failure, Reply};
-use crate::transaction::{Group, OPERATION, ReadWriteSet};
+use crate::transaction::{Group, Link, OPERATION, ReadWriteSet};
 
 /// After the cluster has refused operations of level 3, commits have none for so long.
 const LEVEL_RETRY_PAUSE: Duration = Duration::from_secs(10);
@@ -29,17 +29,43 @@ const LEVEL_RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// A request gets priority when it was blocked so often.
 const BLOCKS_FOR_PRIORITY: u32 = 2;
 
-/// A group whose batch is in flight.
+/// A group whose chain is in flight.
 #[derive(Debug)]
 pub(super) struct Commit {
     number: u64,
-    attempts: Vec<Attempt>,
-    /// All keys of the group, and whether each is changed.
+    links: Vec<SentLink>,
+    /// The requests that the chain had no room for.
+    left_out: Vec<Attempt>,
+    /// All keys of the chain, and whether each is changed.
     keys: Vec<(Bytes, bool)>,
-    /// The dates at which the keys expire that get a time to live, in milliseconds since 1970.
-    expiry_dates: Vec<(Bytes, u64)>,
     may_be_level_three: bool,
     ends_reservation: bool,
+}
+
+#[derive(Debug)]
+struct SentLink {
+    attempts: Vec<Attempt>,
+    /// The dates at which the keys expire that get a time to live, in milliseconds since 1970.
+    expiry_dates: Vec<(Bytes, u64)>,
+}
+
+/// What becomes of the requests of a link.
+#[derive(Clone, Copy)]
+enum Fate<'r> {
+    Applied,
+    Failed(&'r Error),
+    /// They have had no effect, and nor has any later link.
+    Retried(Retry),
+}
+
+#[derive(Clone, Copy)]
+enum Retry {
+    /// Another node has changed a key since the view.
+    Conflict,
+    /// The node has refused them, perhaps only because of other requests of the group.
+    Alone,
+    /// Nothing is wrong with them.
+    Plain,
 }
 
 #[derive(Debug)]
@@ -53,12 +79,16 @@ struct Priority {
 pub(super) struct Commits {
     last_number: u64,
     pub(super) in_flight: usize,
+    /// Their links, without the first of each.
+    later_links: usize,
     /// For each key that commits in flight change, the number of the last one.
     changing: BTreeMap<Bytes, u64>,
     /// The clients that each of them blocks.
     blocked: BTreeMap<u64, Vec<ClientId>>,
-    /// Commits with their results. They count as in flight for views that are older.
-    pub(super) finished: VecDeque<(Commit, Result<BatchResult, Error>)>,
+    /// The clients for which the present view has no room, each with the key that too many others change.
+    pub(super) crowded_out: Vec<(ClientId, Bytes)>,
+    /// Commits with the results of their links. They count as in flight for views that are older.
+    pub(super) finished: VecDeque<(Commit, Vec<Result<BatchResult, Error>>)>,
     priority: Option<Priority>,
     pub(super) level_three_from: Instant,
 }
@@ -69,140 +99,208 @@ impl Commits {
     }
 
     /// Returns `true` if no request has priority but perhaps one of these.
-    pub(super) fn is_priority_within(&self, attempts: &[Attempt]) -> bool {
+    pub(super) fn is_priority_within<'a>(&self, attempts: impl IntoIterator<Item = &'a Attempt>) -> bool {
         self.priority
             .as_ref()
-            .is_none_or(|priority| attempts.iter().any(|attempt| attempt.client == priority.client))
+            .is_none_or(|priority| attempts.into_iter().any(|attempt| attempt.client == priority.client))
+    }
+}
+
+/// Adds the next requests of a chain. Once a request of a client runs again, so do its later ones, whatever their errors are.
+fn add_fate<'r>(fates: &mut Vec<(Attempt, Fate<'r>)>, attempt: Attempt, fate: Fate<'r>) {
+    match (fates.last_mut().filter(|(last, _)| last.client == attempt.client), fate) {
+        (Some((last, Fate::Applied)), Fate::Applied) | (Some((last, Fate::Retried(_))), _) => {
+            last.append(attempt)
+        }
+        _ => fates.push((attempt, fate)),
     }
 }
 
 impl Server {
     /// Commits a group, or lets it wait. It has run on a view of this revision, at this time of day.
-    pub(super) fn submit(&mut self, Group { set, members }: Group<Attempt>, revision: u64, unix_ms: u64) {
-        let commits = &self.commits;
-        if !commits.is_priority_within(&members) && set.write_set().any(|key| commits.has_priority_on(key)) {
-            let blocked: Vec<ClientId> =
-                members.into_iter().filter_map(|attempt| self.retry_or_fail(attempt)).collect();
+    pub(super) fn submit(&mut self, group: Group<Attempt>, revision: u64, unix_ms: u64) {
+        let (commits, keys) = (&self.commits, || group.sets().flat_map(ReadWriteSet::keys));
+        let read_set = || group.sets().flat_map(ReadWriteSet::read_set);
+        if !commits.is_priority_within(group.members())
+            && group.sets().flat_map(ReadWriteSet::write_set).any(|key| commits.has_priority_on(key))
+        {
+            let attempts = by_client(group.into_members()).into_iter();
+            let blocked: Vec<ClientId> = attempts.filter_map(|attempt| self.retry_or_fail(attempt)).collect();
             match &mut self.commits.priority {
                 Some(priority) => priority.blocked.extend(blocked),
                 None => blocked.into_iter().for_each(|id| self.queue_retry(id)),
             }
-        } else if let Some(number) = set.read_set().filter_map(|key| commits.changing.get(key).copied()).max()
-        {
-            for attempt in members {
+        } else if let Some(number) = read_set().filter_map(|key| commits.changing.get(key).copied()).max() {
+            let keys: Vec<Bytes> = keys().cloned().collect();
+            for attempt in by_client(group.into_members()) {
                 let Some(id) = self.retry_or_fail(attempt) else { continue };
                 self.connections
                     .get_mut(&id)
                     .into_iter()
                     .for_each(|connection| connection.retries.blocks += 1);
-                self.consider_priority(id, set.keys());
+                self.consider_priority(id, keys.iter());
                 self.commits.blocked.entry(number).or_default().push(id);
             }
-        } else if self.reservations.must_wait(set.keys(), self.now) {
-            let keys = KeyFilter::of(set.keys());
-            for attempt in members {
+        } else if self.reservations.must_wait(keys(), self.now) {
+            let keys = KeyFilter::of(keys());
+            for attempt in by_client(group.into_members()) {
                 let id = attempt.client;
                 self.put_back(attempt);
                 self.reservations.wait(id, &keys, self.now);
             }
         } else {
-            self.commit(set, members, revision, unix_ms);
+            self.commit(group, revision, unix_ms);
         }
     }
 
-    fn commit(&mut self, set: ReadWriteSet, attempts: Vec<Attempt>, revision: u64, unix_ms: u64) {
+    /// Lets the clients for which a view had no room wait for the commit of their key.
+    pub(super) fn block_crowded_out(&mut self) {
+        for (id, key) in core::mem::take(&mut self.commits.crowded_out) {
+            match self.commits.changing.get(&key) {
+                Some(number) => self.commits.blocked.entry(*number).or_default().push(id),
+                None => self.queue_retry(id),
+            }
+            if let Some(connection) = self.connections.get_mut(&id) {
+                connection.retries.crowded_key = Some(key);
+            }
+        }
+    }
+
+    fn commit(&mut self, group: Group<Attempt>, revision: u64, unix_ms: u64) {
         let (limits, commits) = (self.shared.settings.limits(), &mut self.commits);
+        let room = self.shared.settings.max_batches().saturating_sub(commits.later_links);
+        let (links, left_out) = group.into_chain(limits, 1 + room);
         (commits.last_number, commits.in_flight) = (commits.last_number + 1, commits.in_flight + 1);
+        commits.later_links += links.len() - 1;
         let (number, may_be_level_three) = (commits.last_number, commits.level_three_from <= self.now);
-        commits.changing.extend(set.write_set().map(|key| (key.clone(), number)));
-        let keys = set.keys().map(|key| (key.clone(), set.changes(key))).collect();
-        let dates =
-            set.times_to_live().map(|(key, ttl)| (compact(&[key]), unix_ms.saturating_add(millis(ttl))));
-        let (expiry_dates, bytes) = (dates.collect(), set.max_batch_bytes(limits));
-        let mut ops = set.into_operations(limits, may_be_level_three.then_some(revision));
-        // The reservation ends with this batch, so a conflict keeps the reservation.
-        let has_room = |end: &Op| {
-            ops.len() < MAX_OPERATIONS && bytes + end.key().len() + OPERATION <= limits.max_batch()
-        };
-        let end =
-            if commits.is_priority_within(&attempts) { self.reservations.end_if(has_room) } else { None };
-        let commit = Commit {
-            number,
-            attempts,
-            keys,
-            expiry_dates,
-            may_be_level_three,
-            ends_reservation: end.is_some(),
-        };
-        ops.extend(end);
-        self.ask(Ask::Batch(ops.into()), InFlight::Commit(commit));
+        let (mut keys, mut sent, mut batches, mut last_bytes) = (Vec::new(), Vec::new(), Vec::new(), 0);
+        for Link { set, members } in links {
+            commits.changing.extend(set.write_set().map(|key| (key.clone(), number)));
+            keys.extend(set.keys().map(|key| (key.clone(), set.changes(key))));
+            let dates =
+                set.times_to_live().map(|(key, ttl)| (compact(&[key]), unix_ms.saturating_add(millis(ttl))));
+            sent.push(SentLink { attempts: members, expiry_dates: dates.collect() });
+            last_bytes = set.max_batch_bytes(limits);
+            batches.push(set.into_operations(limits, may_be_level_three.then_some(revision)));
+        }
+        keys.sort();
+        keys.dedup();
+        // The reservation ends with the last link, so a conflict keeps the reservation.
+        let mut ends_reservation = false;
+        if let Some(ops) = batches.last_mut()
+            && commits.is_priority_within(sent.iter().flat_map(|link| &link.attempts))
+        {
+            let end = self.reservations.end_if(|end: &Op| {
+                ops.len() < MAX_OPERATIONS && last_bytes + end.key().len() + OPERATION <= limits.max_batch()
+            });
+            ends_reservation = end.is_some();
+            ops.extend(end);
+        }
+        let commit = Commit { number, links: sent, left_out, keys, may_be_level_three, ends_reservation };
+        self.ask_chain(batches.into_iter().map(Batch::from).collect(), InFlight::Commit(commit));
     }
 
     /// Handles the results of commits up to a revision.
     pub(super) fn finish_commits(&mut self, up_to: u64) {
-        while let Some((commit, result)) = self
+        while let Some((commit, results)) = self
             .commits
             .finished
-            .pop_front_if(|(_, result)| result.as_ref().map_or(true, |result| result.revision <= up_to))
+            .pop_front_if(|(_, results)| results.iter().flatten().all(|result| result.revision <= up_to))
         {
-            self.finish_commit(commit, &result);
+            self.finish_commit(commit, &results);
         }
     }
 
-    fn finish_commit(&mut self, commit: Commit, result: &Result<BatchResult, Error>) {
-        let Commit { number, attempts, keys, .. } = commit;
+    fn finish_commit(&mut self, commit: Commit, results: &[Result<BatchResult, Error>]) {
+        let Commit { number, links, left_out, keys, .. } = commit;
         self.commits.in_flight -= 1;
+        self.commits.later_links -= links.len() - 1;
         for (key, _) in keys.iter().filter(|(_, is_changed)| *is_changed) {
             if self.commits.changing.get(key) == Some(&number) {
                 self.commits.changing.remove(key);
             }
         }
-        if commit.ends_reservation && !result.as_ref().is_ok_and(|result| result.applied) {
+        if commit.ends_reservation && !matches!(results.last(), Some(Ok(BatchResult { applied: true, .. }))) {
             self.reservations.keep();
         }
-        let requests: usize = attempts.iter().map(|attempt| attempt.requests.len()).sum();
-        match result {
-            Ok(BatchResult { applied: true, revision, .. }) => {
-                commit
-                    .expiry_dates
-                    .into_iter()
-                    .for_each(|(key, date)| self.shared.remember_expiry_date(key, *revision, date));
-                for attempt in attempts {
-                    if let Some(connection) = self.connections.get_mut(&attempt.client) {
-                        connection.note_script_write();
-                        if attempt.has_flushed {
-                            super::callers::log_flush(
-                                &self.shared.settings.node,
-                                &connection.session.describe(),
-                                revision - 1,
-                                Some(*revision),
-                            );
-                        }
-                    }
-                    self.reply_to_attempt(attempt);
+        let (mut fates, mut has_error) = (Vec::new(), false);
+        for (position, (mut link, result)) in links.into_iter().zip(results).enumerate() {
+            let is_shared =
+                position > 0 || link.attempts.iter().map(|attempt| attempt.requests.len()).sum::<usize>() > 1;
+            let fate = match result {
+                Ok(BatchResult { applied: true, revision, .. }) => {
+                    self.note_applied(&mut link, *revision);
+                    Fate::Applied
                 }
-            }
-            Ok(_) => attempts.into_iter().for_each(|attempt| self.on_conflict(attempt, &keys)),
-            Err(Error::Refused(Refusal::NotYet { .. })) if commit.may_be_level_three => {
-                self.commits.level_three_from = self.now + LEVEL_RETRY_PAUSE;
-                attempts.into_iter().for_each(|attempt| self.run_again(attempt, false));
-            }
-            // Perhaps only another request of the group would have grown the state.
-            Err(error) if is_out_of_memory(error) && requests > 1 => {
-                attempts.into_iter().for_each(|attempt| self.run_again(attempt, true));
-            }
-            Err(error) => attempts.into_iter().for_each(|attempt| self.fail(attempt, &reply_text(error))),
+                Ok(_) => Fate::Retried(if has_error { Retry::Plain } else { Retry::Conflict }),
+                Err(Error::Refused(Refusal::NotYet { .. })) if commit.may_be_level_three => {
+                    self.commits.level_three_from = self.now + LEVEL_RETRY_PAUSE;
+                    Fate::Retried(Retry::Plain)
+                }
+                Err(Error::Refused(Refusal::Overloaded { .. })) if position > 0 => {
+                    Fate::Retried(Retry::Plain)
+                }
+                // Perhaps only another request of the group would have grown the state.
+                Err(error) if is_out_of_memory(error) && is_shared => Fate::Retried(Retry::Alone),
+                Err(error) => Fate::Failed(error),
+            };
+            has_error |= result.is_err();
+            link.attempts.into_iter().for_each(|attempt| add_fate(&mut fates, attempt, fate));
         }
+        left_out.into_iter().for_each(|attempt| add_fate(&mut fates, attempt, Fate::Retried(Retry::Plain)));
+        // Without a majority, a view fails with `TRYAGAIN`, and a commit with `UNKNOWN`.
+        let needs_majority = results.iter().any(|result| matches!(result, Err(Error::Unknown(_))));
+        self.meet_fates(fates, &keys, needs_majority);
         for id in self.commits.blocked.remove(&number).into_iter().flatten() {
-            match result {
-                // Without a majority, a view fails with `TRYAGAIN`, and a commit with `UNKNOWN`.
-                Err(Error::Unknown(_)) => self.queues.push(Queue::Update, id, self.now),
-                _ => self.queue_retry(id),
+            self.run_again(id, needs_majority);
+        }
+    }
+
+    fn note_applied(&mut self, link: &mut SentLink, revision: u64) {
+        let listings = link.attempts.iter_mut().filter_map(|attempt| attempt.listings.as_mut());
+        listings.for_each(|listings| listings.committed_at = revision);
+        for (key, date) in &link.expiry_dates {
+            self.shared.remember_expiry_date(key.clone(), revision, *date);
+        }
+        for attempt in link.attempts.iter().filter(|attempt| attempt.has_flushed) {
+            if let Some(connection) = self.connections.get(&attempt.client) {
+                let caller = connection.session.describe();
+                super::callers::log_flush(&self.shared.settings.node, &caller, revision - 1, Some(revision));
             }
         }
     }
 
-    /// Another node has changed a key since the view.
+    /// Replies to the requests of a chain, or lets them run again.
+    fn meet_fates(&mut self, fates: Vec<(Attempt, Fate<'_>)>, keys: &[(Bytes, bool)], needs_majority: bool) {
+        let mut last_applied = None;
+        for (attempt, fate) in fates {
+            let id = attempt.client;
+            let Some(connection) = self.connections.get_mut(&id) else { continue };
+            // The reply to its earlier requests has made the client idle.
+            connection.activity = Activity::Waiting;
+            match fate {
+                Fate::Applied => {
+                    connection.note_script_write();
+                    last_applied = Some((id, attempt.requests.len()));
+                    self.reply_to_committed(attempt);
+                }
+                Fate::Failed(error) => self.fail(attempt, &reply_text(error)),
+                Fate::Retried(Retry::Conflict) => self.on_conflict(attempt, keys),
+                Fate::Retried(retry) => {
+                    // More requests would probably be left out again, and have run in vain.
+                    let applied =
+                        last_applied.filter(|(client, _)| *client == id).map_or(0, |(_, count)| count);
+                    connection.max_pipelined = applied + 1;
+                    if let Retry::Alone = retry {
+                        (connection.retries.commits_alone, connection.max_pipelined) = (true, 1);
+                    }
+                    self.put_back(attempt);
+                    self.run_again(id, needs_majority);
+                }
+            }
+        }
+    }
+
     fn on_conflict(&mut self, attempt: Attempt, keys: &[(Bytes, bool)]) {
         let keys = || keys.iter().map(|(key, _)| key);
         if let Some(connection) = self.connections.get_mut(&attempt.client) {
@@ -214,14 +312,8 @@ impl Server {
         }
     }
 
-    /// Retries requests that the node has refused for a reason that will not come again.
-    fn run_again(&mut self, attempt: Attempt, is_alone: bool) {
-        let id = attempt.client;
-        if let Some(connection) = self.connections.get_mut(&id).filter(|_| is_alone) {
-            (connection.retries.commits_alone, connection.max_pipelined) = (true, 1);
-        }
-        self.put_back(attempt);
-        self.queue_retry(id);
+    fn run_again(&mut self, id: ClientId, needs_majority: bool) {
+        if needs_majority { self.queues.push(Queue::Update, id, self.now) } else { self.queue_retry(id) }
     }
 
     /// Puts the requests of an attempt back and returns their client, or refuses a single request whose time is over.

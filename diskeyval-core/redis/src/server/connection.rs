@@ -32,7 +32,7 @@ pub(super) struct Connection {
     pub(super) unread: BytesMut,
     pub(super) activity: Activity,
     pub(super) retries: Retries,
-    /// How many requests may change keys in one transaction. Conflicts lower this number.
+    /// How many requests may wait for one commit. Conflicts lower this number.
     pub(super) max_pipelined: usize,
     /// The client has closed its side.
     pub(super) has_input_ended: bool,
@@ -82,6 +82,8 @@ pub(super) struct Retries {
     pub(super) commits_alone: bool,
     /// The request has a long script.
     pub(super) needs_thread: bool,
+    /// A key of the request that so many others have changed on the last view that their commit had no room for it.
+    pub(super) crowded_key: Option<Bytes>,
     /// The revision of the view of the last attempt.
     pub(super) revision: u64,
 }

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use diskeyval_proto::View;
 
 use super::connection::Request;
+use super::listings::Listings;
 use super::pipeline::{self, Attempt};
 use super::views::Queue;
 use super::{Ask, InFlight, Server};
@@ -29,7 +30,7 @@ pub struct Job {
 #[derive(Debug)]
 pub struct JobResult {
     attempt: Attempt,
-    set: ReadWriteSet,
+    set: Option<ReadWriteSet>,
     cache_updates: Vec<CacheUpdate>,
     /// The revision of the view, and the time of day that the scripts have seen.
     revision: u64,
@@ -49,6 +50,7 @@ impl Job {
             requests: vec![(request, reply)],
             database: call.caller.keyspace.database,
             has_flushed: call.has_flushed,
+            listings: Listings::of(&mut call),
         };
         let set = call.keys.finish();
         let cache_updates = shared.updates_of_job.unwrap_or_default();
@@ -92,10 +94,9 @@ impl Server {
             return;
         }
         cache_updates.into_iter().for_each(|update| self.shared.update_cache(id, update));
-        if set.is_empty() {
-            self.reply_to_attempt(attempt);
-        } else {
-            self.submit(Group { set, members: vec![attempt] }, revision, unix_ms);
+        match set {
+            Some(set) => self.submit(Group(vec![(attempt, set)]), revision, unix_ms),
+            None => self.reply_to_attempt(attempt),
         }
     }
 }

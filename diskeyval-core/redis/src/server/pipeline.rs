@@ -1,20 +1,22 @@
-//! Carries out the next requests of one client in one transaction.
+//! Carries out the next requests of one client on one view, in as few transactions as their keys allow.
 //!
 //! So a pipeline in which reads and writes take turns needs no round trip for each of them. After a conflict, all requests from the
-//! first change on run again, and fewer of them share a transaction.
+//! first change on run again, and fewer of them share a view.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use diskeyval_proto::MAX_OPERATIONS;
 use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::{Instant, MAX_OPERATIONS};
 
 use super::connection::{Connection, Request, SHARE};
+use super::listings::Listings;
 use super::session::Session;
 use crate::ClientId;
 use crate::commands::{Call, Postponed, Run, table};
 use crate::protocol::Reply;
-use crate::transaction::{Limits, ReadWriteSet};
+use crate::transaction::{Limits, MAX_LINKS, ReadWriteSet};
 use diskeyval_proto::internal::ViewExt;
 
 /// Other clients get their turn when edits have copied so many bytes, or when scripts have run for so long.
@@ -30,6 +32,41 @@ pub(super) struct Attempt {
     /// The database of the client afterwards. A `MULTI` block can select another one.
     pub(super) database: u8,
     pub(super) has_flushed: bool,
+    pub(super) listings: Option<Box<Listings>>,
+}
+
+impl Attempt {
+    /// Adds the next requests of the same client.
+    pub(super) fn append(&mut self, mut later: Attempt) {
+        self.requests.append(&mut later.requests);
+        self.database = later.database;
+    }
+}
+
+/// Returns one attempt for each client. The attempts of a client follow each other.
+pub(super) fn by_client(attempts: impl Iterator<Item = Attempt>) -> Vec<Attempt> {
+    let mut joined: Vec<Attempt> = Vec::new();
+    for attempt in attempts {
+        match joined.last_mut().filter(|last| last.client == attempt.client) {
+            Some(last) => last.append(attempt),
+            None => joined.push(attempt),
+        }
+    }
+    joined
+}
+
+/// What the requests of a client have taken of one view so far.
+#[derive(Default)]
+pub(super) struct Turn {
+    transactions: usize,
+    requests: usize,
+    /// The requests whose replies wait for a commit.
+    pub(super) uncommitted: usize,
+    reply_bytes: usize,
+    copied: usize,
+    scripts_began: Option<Instant>,
+    /// Two requests in a row have changed the same key. Each further one gets its own transaction at once, so that none runs twice.
+    is_one_by_one: bool,
 }
 
 /// What a transaction has done.
@@ -37,7 +74,8 @@ pub(super) struct Executed {
     /// The number of requests that have their reply, since nothing had changed until then.
     pub(super) answered: usize,
     pub(super) attempt: Attempt,
-    pub(super) set: ReadWriteSet,
+    /// What has to be committed, if anything.
+    pub(super) set: Option<ReadWriteSet>,
     /// Why the request after the last one was left.
     pub(super) postponed: Option<Postponed>,
 }
@@ -62,15 +100,18 @@ pub(super) fn run(call: &mut Call<'_>, request: &Request) -> Result<Reply, Postp
     }
 }
 
-/// Carries out a request, and those after it that may use the same view. `may_write`: a majority has confirmed the view.
+/// Carries out a request, and those after it that may share its transaction. `may_write`: a majority has confirmed the view.
 pub(super) fn execute(
     connection: &mut Connection,
     first: Request,
     mut call: Call<'_>,
     may_write: bool,
+    turn: &mut Turn,
 ) -> Executed {
     let (limits, mut requests, mut postponed) = (call.keys.limits, Vec::new(), None);
-    let (mut answered, mut bytes, mut scripts_began) = (0, 0, None);
+    let mut answered = 0;
+    turn.transactions += 1;
+    call.keys.depends_on_others = turn.uncommitted > 0;
     let goes_on = connection.waiting.len() + connection.parser.len() > 0
         && !call.keys.view.usage().is_incomplete
         && can_share(&connection.session, &first, may_write, limits);
@@ -80,36 +121,46 @@ pub(super) fn execute(
             Ok(reply) => reply,
             Err(why) => {
                 connection.waiting.push_front(request);
+                turn.is_one_by_one = requests.len() == 1;
                 postponed = Some(why);
                 break;
             }
         };
-        bytes += reply.size();
+        (turn.requests, turn.reply_bytes) = (turn.requests + 1, turn.reply_bytes + reply.size());
         let waits_for_commit =
-            call.keys.has_changes() && !(call.keys.depends_on_others && is(Mutant::RedisCommitsApart));
+            call.keys.needs_commit() && !(call.keys.depends_on_others && is(Mutant::RedisCommitsApart));
         if waits_for_commit || matches!(request, Request::Multi(_)) {
             requests.push((request, reply));
         } else {
             connection.reply(&reply);
             answered += 1;
         }
-        let script_time = call.script_start().map(|start| start.since(*scripts_began.get_or_insert(start)));
-        let has_room = answered + requests.len() < MAX_OPERATIONS
-            && requests.len() < connection.max_pipelined
-            && bytes <= SHARE
-            && call.keys.copied <= MAX_COPIED
+        let script_time =
+            call.script_start().map(|start| start.since(*turn.scripts_began.get_or_insert(start)));
+        let has_room = turn.requests < MAX_OPERATIONS
+            && turn.transactions < MAX_LINKS
+            && turn.uncommitted + requests.len() < connection.max_pipelined
+            && turn.reply_bytes <= SHARE
+            && turn.copied + call.keys.copied <= MAX_COPIED
             && script_time.is_none_or(|time| time <= MAX_SCRIPT_TIME);
         if goes_on && has_room {
             next = connection.take_confirmed(limits.max_batch(), |session, request| {
                 can_share(session, request, may_write, limits)
             });
         }
+        if let Some(request) = next.take_if(|_| turn.is_one_by_one) {
+            connection.waiting.push_front(request);
+            postponed = Some(Postponed::ChangesAgain);
+        }
     }
+    (turn.uncommitted, turn.copied) = (turn.uncommitted + requests.len(), turn.copied + call.keys.copied);
     let attempt = Attempt {
         client: call.caller.id,
         requests,
         database: call.caller.keyspace.database,
         has_flushed: call.has_flushed,
+        listings: Listings::of(&mut call),
     };
-    Executed { answered, attempt, set: call.keys.finish(), postponed }
+    let set = call.keys.finish().filter(|_| !attempt.requests.is_empty());
+    Executed { answered, attempt, set, postponed }
 }

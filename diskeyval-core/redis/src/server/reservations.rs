@@ -166,7 +166,7 @@ impl Server {
             return;
         }
         let (ask, purpose) = if reservations.waiting.is_empty() {
-            let is_needed = self.queues.is_used(Queue::Retry) || !self.commits.is_priority_within(&[]);
+            let is_needed = self.queues.is_used(Queue::Retry) || !self.commits.is_priority_within([]);
             let Some(end) = reservations.end_if(|_| !is_needed) else { return };
             (Ask::Batch(end.into()), InFlight::Reservation)
         } else if self.now < reservations.ask_at {

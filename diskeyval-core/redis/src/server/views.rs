@@ -10,12 +10,12 @@ use diskeyval_proto::{BatchResult, Error, Instant, Read, View};
 use super::callers::log_flush;
 use super::connection::Request;
 use super::errors::reply_text;
-use super::pipeline::{self, Attempt};
+use super::pipeline::{self, Attempt, Executed, Turn};
 use super::{Ask, InFlight, MAX_GATHERING, Server, sentinel};
 use crate::ClientId;
 use crate::commands::{Call, Flush, Postponed, Run, ServerCommand, table};
 use crate::protocol::{Failure, Reply, Words};
-use crate::transaction::{Groups, Transaction};
+use crate::transaction::{Group, Groups, Transaction};
 
 /// The clients of a queue share a view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,6 +169,7 @@ impl Server {
         for group in first.into_iter().chain(shared.finish()).chain(last) {
             self.submit(group, view.revision(), self.shared.unix_ms);
         }
+        self.block_crowded_out();
     }
 
     /// Returns whether a client goes on with a view. After the node has lost its state, a retry needs a majority again. So
@@ -193,47 +194,77 @@ impl Server {
 
     /// Carries out the next requests of a client. Returns `false` if they need a transaction without the changes of others.
     fn carry_out(&mut self, id: ClientId, queue: Queue, view: &View, groups: &mut Groups<Attempt>) -> bool {
-        let (room, limits) = (self.room(), self.shared.settings.limits());
         let Some(connection) = self.connections.get_mut(&id) else { return true };
-        let Some(first) = connection.waiting.pop_front() else { return true };
-        let first = match first {
-            Request::Command(words) => match table::of(&words).map(|command| command.run) {
-                Ok(run @ (Run::Flush | Run::Server(_))) => {
-                    self.carry_out_alone(id, run, &words, view);
-                    return true;
+        if let Some(key) = connection.retries.crowded_key.take().filter(|key| !groups.has_room_for(key)) {
+            self.commits.crowded_out.push((id, key));
+            return true;
+        }
+        if let Some(Request::Command(words)) = connection.waiting.front()
+            && let Ok(run @ (Run::Flush | Run::Server(_))) = table::of(words).map(|command| command.run)
+            && let Some(Request::Command(words)) = connection.waiting.pop_front()
+        {
+            self.carry_out_alone(id, run, &words, view);
+            return true;
+        }
+        let mut turn = Turn::default();
+        loop {
+            let follows_own = turn.uncommitted > 0;
+            let Some(Executed { attempt, set, postponed, .. }) =
+                self.execute(id, queue, view, groups, &mut turn)
+            else {
+                break;
+            };
+            match (set, postponed) {
+                // Its lists would lack the changes of others in the same batch.
+                (Some(set), _) if attempt.listings.is_some() => {
+                    self.submit(Group(alloc::vec![(attempt, set)]), view.revision(), self.shared.unix_ms);
                 }
-                _ => Request::Command(words),
-            },
-            other => other,
-        };
+                (Some(set), _) => {
+                    if let Err((attempt, key)) = groups.add(attempt, set, follows_own) {
+                        self.put_back(attempt);
+                        self.commits.crowded_out.extend((!follows_own).then_some((id, key)));
+                        break;
+                    }
+                }
+                (None, Some(Postponed::ChangesAgain)) => {}
+                // The client goes on after the commit of its earlier requests.
+                _ if follows_own => {}
+                (None, Some(Postponed::NeedsOwnTransaction)) => return false,
+                (None, Some(Postponed::NeedsThread)) => self.wait_for_thread(id, view.revision()),
+                (None, None) => self.reply_to_attempt(attempt),
+            }
+            if postponed != Some(Postponed::ChangesAgain) {
+                break;
+            }
+        }
+        self.measure(id);
+        true
+    }
+
+    /// Runs the next transaction of a client.
+    fn execute(
+        &mut self,
+        id: ClientId,
+        queue: Queue,
+        view: &View,
+        groups: &Groups<Attempt>,
+        turn: &mut Turn,
+    ) -> Option<Executed> {
+        let (room, limits) = (self.room(), self.shared.settings.limits());
+        let connection = self.connections.get_mut(&id)?;
+        let first = connection.waiting.pop_front()?;
         let (keys, caller) =
             (Transaction::new(view, &groups.uncommitted, limits), connection.session.caller.clone());
         let began = self.stopwatch.as_ref().map(|stopwatch| (&stopwatch.clock, stopwatch.clock.now()));
-        let executed = pipeline::execute(
-            connection,
-            first,
-            Call::new(keys, &mut self.shared, caller, room),
-            queue != Queue::Local,
-        );
+        let call = Call::new(keys, &mut self.shared, caller, room);
+        let executed = pipeline::execute(connection, first, call, queue != Queue::Local, turn);
         began.into_iter().for_each(|(clock, began)| connection.note_execution(clock.now().since(began)));
         self.shared.requests += executed.answered;
         if executed.answered > 0 {
             self.end_retries(id);
             self.answered.push(id);
         }
-        match executed.postponed {
-            _ if !executed.set.is_empty() => {
-                if let Err(attempt) = groups.add(executed.attempt, executed.set, limits) {
-                    self.put_back(attempt);
-                    self.queues.push(Queue::Retry, id, self.now);
-                }
-            }
-            Some(Postponed::NeedsOwnTransaction) => return false,
-            Some(Postponed::NeedsThread) => self.wait_for_thread(id, view.revision()),
-            None => self.reply_to_attempt(executed.attempt),
-        }
-        self.measure(id);
-        true
+        Some(executed)
     }
 
     /// Carries out a command that needs a view and no transaction.

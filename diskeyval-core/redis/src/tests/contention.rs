@@ -10,7 +10,7 @@ fn the_clients_of_a_node_commit_together() {
         local.server.receive(id, &request("APPEND hot x"));
     }
     local.work();
-    assert_eq!(local.asked, 2, "a view and a batch");
+    assert_eq!(local.asked, 2, "a view and a chain");
     for id in (101..=250).map(ClientId) {
         assert_eq!(local.server.unread(id), format!(":{}\r\n", id.0 - 100).as_bytes());
     }

@@ -10,17 +10,13 @@ fn logged(local: &mut LocalRedis, lines: &[&str], is_old: bool) -> usize {
     let mut bytes = 0;
     while local.server.has_work() {
         for (number, ask) in local.server.work() {
-            let Ask::Batch(batch) = &ask else {
-                local.answer(number, ask);
-                continue;
-            };
-            if is_old && batch.operations().iter().any(|op| matches!(op.action(), Action::Patch(..))) {
-                let refusal = Refusal::NotYet { why: "n2 runs an older version".into() };
-                local.server.answered(number, Answer::Batched(Err(refusal.into())));
-                continue;
-            }
-            bytes += batch.size();
-            local.answer(number, ask);
+            local.answer_by(number, ask, |local, batch| {
+                if is_old && batch.operations().iter().any(|op| matches!(op.action(), Action::Patch(..))) {
+                    return Err(Refusal::NotYet { why: "n2 runs an older version".into() }.into());
+                }
+                bytes += batch.size();
+                Ok(local.write(batch))
+            });
         }
     }
     let replies = String::from_utf8_lossy(&local.read()).into_owned();

@@ -15,15 +15,10 @@ fn at_the_quota(local: &mut LocalRedis, sent: &[&[&str]]) -> Vec<String> {
     }
     while local.server.has_work() {
         for (number, ask) in local.server.work() {
-            let grows = |batch: &diskeyval_proto::Batch| {
-                operations(batch.clone()).iter().any(|op| local.store.view().grows_by(op))
-            };
-            match ask {
-                Ask::Batch(batch) if grows(&batch) => {
-                    local.server.answered(number, Answer::Batched(Err(out_of_memory().into())));
-                }
-                ask => local.answer(number, ask),
-            }
+            local.answer_by(number, ask, |local, batch| {
+                let grows = operations(batch.clone()).iter().any(|op| local.store.view().grows_by(op));
+                if grows { Err(out_of_memory().into()) } else { Ok(local.write(batch)) }
+            });
         }
     }
     let first_words = |id| {

@@ -1,101 +1,147 @@
-//! Group commit: transactions on one view that have used each other's changes are committed as one batch.
+//! Group commit: transactions on one view that have used each other's keys are committed together, as one chain.
 //!
-//! Independent groups have batches of their own, so that a conflict over one key does not concern the clients of other keys.
+//! Independent groups have chains of their own, so that a conflict over one key does not concern the clients of other keys.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use diskeyval_proto::Expiry;
+use diskeyval_proto::internal::Change;
 
-use super::sets::{Entry, Limits, ReadWriteSet, Size};
+use super::chain::MAX_LINKS;
+use super::sets::ReadWriteSet;
+
+/// The most bytes of values that transactions on one view have set and replaced again. They are all held until the commit.
+const MAX_REPLACED: usize = 8 << 20;
 
 /// The changes of the transactions on one view so far.
 #[derive(Debug, Default)]
-pub(crate) struct Uncommitted {
-    /// The read/write set of each group. That of a group that was merged into another one is empty.
-    sets: Vec<ReadWriteSet>,
-    /// The group of each key that has changed.
-    groups: BTreeMap<Bytes, usize>,
+pub(crate) struct Uncommitted(BTreeMap<Bytes, Changed>);
+
+/// A key after its last change.
+#[derive(Debug)]
+pub(super) struct Changed {
+    /// `None` after a deletion.
+    pub(super) value: Option<Bytes>,
+    /// `Keep`: as in the view.
+    pub(super) expiry: Expiry,
+    /// The place of the transaction that has made the change.
+    by: usize,
+    /// How many transactions have changed the key.
+    count: usize,
 }
 
 impl Uncommitted {
-    /// Returns the entry of a key that a transaction has changed.
-    pub(super) fn get(&self, key: &[u8]) -> Option<&Entry> {
-        self.sets[*self.groups.get(key)?].entries.get(key)
-    }
-
-    fn merge(&mut self, group: usize, mut later: ReadWriteSet) {
-        let set = &mut self.sets[group];
-        for (key, entry) in later.entries {
-            if entry.has_change() {
-                self.groups.insert(key.clone(), group);
-            }
-            let merged = set.replace(&key, None).unwrap_or_default().merge(entry);
-            set.replace(&key, Some(merged));
-        }
-        set.events.append(&mut later.events);
+    pub(super) fn get(&self, key: &[u8]) -> Option<&Changed> {
+        self.0.get(key)
     }
 }
 
-/// The groups of one view. A member is whatever waits for the commit of one transaction.
+/// The transactions on one view, in their order. A member is whatever waits for the commit of one transaction.
 #[derive(Debug)]
 pub(crate) struct Groups<M> {
     pub(crate) uncommitted: Uncommitted,
-    members: Vec<Vec<M>>,
+    transactions: Vec<(M, ReadWriteSet)>,
+    /// For each transaction, the place of an earlier one of its group. The first of a group has its own.
+    earlier: Vec<usize>,
+    replaced_bytes: usize,
 }
 
+/// Transactions in the order in which they have run.
 #[derive(Debug)]
-pub(crate) struct Group<M> {
-    pub(crate) set: ReadWriteSet,
-    pub(crate) members: Vec<M>,
-}
+pub(crate) struct Group<M>(pub(crate) Vec<(M, ReadWriteSet)>);
 
 impl<M> Default for Groups<M> {
     fn default() -> Self {
-        Groups { uncommitted: Uncommitted::default(), members: Vec::new() }
+        Groups {
+            uncommitted: Uncommitted::default(),
+            transactions: Vec::new(),
+            earlier: Vec::new(),
+            replaced_bytes: 0,
+        }
     }
 }
 
 impl<M> Groups<M> {
-    /// Adds a transaction. Returns the member if its group would not fit into a batch.
-    pub(crate) fn add(&mut self, member: M, set: ReadWriteSet, limits: Limits) -> Result<(), M> {
-        let all = &mut self.uncommitted;
-        let mut used: BTreeSet<usize> = set.keys().filter_map(|key| all.groups.get(key).copied()).collect();
-        let mut size = set.size();
-        for Size { entries, events, bytes } in used.iter().map(|group| all.sets[*group].size()) {
-            size = Size {
-                entries: size.entries + entries,
-                events: size.events + events,
-                bytes: size.bytes + bytes,
+    /// Returns `true` if a key can change once more before the commit.
+    pub(crate) fn has_room_for(&self, key: &[u8]) -> bool {
+        self.uncommitted
+            .get(key)
+            .is_none_or(|changed| changed.count < MAX_LINKS && self.replaced_bytes < MAX_REPLACED)
+    }
+
+    /// Adds a transaction. `follows_last`: it must not take effect before the one that was added last.
+    ///
+    /// Returns the member with a key for which there is no room.
+    pub(crate) fn add(&mut self, member: M, set: ReadWriteSet, follows_last: bool) -> Result<(), (M, Bytes)> {
+        if let Some(key) = set.write_set().find(|key| !self.has_room_for(key)) {
+            return Err((member, key.clone()));
+        }
+        let place = self.transactions.len();
+        self.earlier.push(place);
+        if follows_last {
+            self.join(place - 1, place);
+        }
+        for (key, entry) in &set.entries {
+            let Some(change) = &entry.access.change else {
+                self.uncommitted
+                    .get(key)
+                    .map(|changed| changed.by)
+                    .into_iter()
+                    .for_each(|by| self.join(by, place));
+                continue;
             };
+            let unchanged = Changed { value: None, expiry: Expiry::Keep, by: place, count: 0 };
+            let before = self.uncommitted.0.entry(key.clone()).or_insert(unchanged);
+            let (value, expiry) = match change {
+                Change::Set(value, Expiry::Keep) => (Some(value.clone()), before.expiry),
+                Change::Set(value, expiry) => (Some(value.clone()), *expiry),
+                Change::Deleted => (None, Expiry::Never),
+            };
+            let before =
+                core::mem::replace(before, Changed { value, expiry, by: place, count: before.count + 1 });
+            self.replaced_bytes += before.value.map_or(0, |value| value.len());
+            self.join(before.by, place);
         }
-        for (key, former) in set.keys().filter_map(|key| Some((key, all.get(key)?))) {
-            (size.entries, size.bytes) = (size.entries - 1, size.bytes - former.bytes(key));
-        }
-        let Some(group) = used.pop_first() else {
-            all.groups.extend(set.write_set().map(|key| (key.clone(), all.sets.len())));
-            all.sets.push(set);
-            self.members.push(alloc::vec![member]);
-            return Ok(());
-        };
-        if !size.can_be_shared(limits) {
-            return Err(member);
-        }
-        for other in used {
-            let (set, mut members) =
-                (core::mem::take(&mut all.sets[other]), core::mem::take(&mut self.members[other]));
-            all.merge(group, set);
-            self.members[group].append(&mut members);
-        }
-        all.merge(group, set);
-        self.members[group].push(member);
+        self.transactions.push((member, set));
         Ok(())
     }
 
+    fn first_of_group(&mut self, mut place: usize) -> usize {
+        while self.earlier[place] != place {
+            self.earlier[place] = self.earlier[self.earlier[place]];
+            place = self.earlier[place];
+        }
+        place
+    }
+
+    fn join(&mut self, one: usize, other: usize) {
+        let (one, other) = (self.first_of_group(one), self.first_of_group(other));
+        self.earlier[one.max(other)] = one.min(other);
+    }
+
     /// Returns the groups, in the order of their first members.
-    pub(crate) fn finish(self) -> impl Iterator<Item = Group<M>> {
-        let groups =
-            self.uncommitted.sets.into_iter().zip(self.members).map(|(set, members)| Group { set, members });
-        groups.filter(|group| !group.members.is_empty())
+    pub(crate) fn finish(mut self) -> impl Iterator<Item = Group<M>> {
+        let mut groups = Vec::new();
+        for (place, transaction) in core::mem::take(&mut self.transactions).into_iter().enumerate() {
+            groups.push(Vec::new());
+            groups[self.first_of_group(place)].push(transaction);
+        }
+        groups.into_iter().filter(|group| !group.is_empty()).map(Group)
+    }
+}
+
+impl<M> Group<M> {
+    pub(crate) fn members(&self) -> impl Iterator<Item = &M> {
+        self.0.iter().map(|(member, _)| member)
+    }
+
+    pub(crate) fn into_members(self) -> impl Iterator<Item = M> {
+        self.0.into_iter().map(|(member, _)| member)
+    }
+
+    pub(crate) fn sets(&self) -> impl Iterator<Item = &ReadWriteSet> {
+        self.0.iter().map(|(_, set)| set)
     }
 }

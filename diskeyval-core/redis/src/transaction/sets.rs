@@ -16,6 +16,9 @@ use crate::protocol::Failure;
 /// The most bytes of an operation besides its key and value.
 pub(crate) const OPERATION: usize = 64;
 
+/// The longest value that a batch repeats in a condition. Logging a longer one costs more than the round trip that it saves.
+pub(super) const MAX_COMPARED: usize = 8 << 10;
+
 /// The longest key and the longest value, in bytes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
@@ -48,6 +51,12 @@ pub(crate) struct Entry {
     pub(super) delta: Option<Delta>,
     /// The key is watched and absent. It must not come and go before the commit.
     pub(super) stays_absent: bool,
+    /// The value that was read, if an earlier transaction on the same view has set it.
+    pub(super) uncommitted: Option<Bytes>,
+    /// Whether the commit expects that value, in place of a revision.
+    pub(super) compares_value: bool,
+    /// The first request of the transaction that has changed the key.
+    pub(super) changed_by: u64,
     /// The savepoint that has used the entry last.
     pub(super) savepoint: u64,
 }
@@ -60,12 +69,12 @@ impl Entry {
     /// Returns the bytes of the operation with the whole value. Not every cluster takes a patch.
     pub(super) fn bytes(&self, key: &[u8]) -> usize {
         let value = if let Some(Change::Set(value, _)) = &self.access.change { value.len() } else { 0 };
-        key.len() + value + OPERATION
+        let compared = self.uncommitted.as_ref().map(Bytes::len).filter(|len| *len <= MAX_COMPARED);
+        key.len() + value + compared.unwrap_or(0) + OPERATION
     }
 
-    /// Adds what a later transaction on the same view has done with the key.
-    pub(super) fn merge(mut self, later: Entry) -> Entry {
-        self.access.read = self.access.read.or(later.access.read);
+    /// Adds what a later transaction of the same batch has done with the key. Its read needs no check of its own.
+    fn merge(mut self, later: Entry) -> Entry {
         self.stays_absent |= later.stays_absent;
         if later.has_change() {
             (self.access.change, self.delta) = (later.access.change, later.delta);
@@ -81,6 +90,9 @@ impl Entry {
         let condition = match self.access.expect() {
             Some(Expect::Absent) if self.stays_absent => {
                 Some(level_three.map_or(Condition::Is(Expect::Absent), Condition::AbsentSince))
+            }
+            Some(_) if self.compares_value => {
+                self.uncommitted.map(|value| Condition::Is(Expect::value(value)))
             }
             expect => expect.map(Condition::Is),
         };
@@ -109,6 +121,8 @@ pub(crate) struct ReadWriteSet {
     pub(super) events: Vec<(Bytes, Event)>,
     /// The bytes of all entries.
     pub(super) bytes: usize,
+    /// Whether a result depends on the time to live of a key that an earlier transaction has changed.
+    pub(super) has_read_uncommitted_expiry: bool,
 }
 
 /// What a read/write set takes of a batch.
@@ -134,12 +148,27 @@ impl Size {
 }
 
 impl ReadWriteSet {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.entries.is_empty()
-    }
-
     pub(super) fn size(&self) -> Size {
         Size { entries: self.entries.len(), events: self.events.len(), bytes: self.bytes }
+    }
+
+    /// Returns `true` if one batch has room for both sets.
+    pub(super) fn can_take(&self, other: &ReadWriteSet, limits: Limits) -> bool {
+        let (entries, events) =
+            (self.entries.len() + other.entries.len(), self.events.len() + other.events.len());
+        Size { entries, events, bytes: self.bytes + other.bytes }.can_be_shared(limits)
+    }
+
+    /// Adds a later transaction that changes other keys.
+    pub(super) fn merge(&mut self, mut later: ReadWriteSet) {
+        for (key, entry) in later.entries {
+            let merged = match self.replace(&key, None) {
+                Some(earlier) => earlier.merge(entry),
+                None => entry,
+            };
+            self.replace(&key, Some(merged));
+        }
+        self.events.append(&mut later.events);
     }
 
     pub(super) fn clear(&mut self) {
@@ -163,8 +192,10 @@ impl ReadWriteSet {
         self.entries.keys()
     }
 
+    /// Returns the keys that were read, except for values that earlier transactions have set.
     pub(crate) fn read_set(&self) -> impl Iterator<Item = &Bytes> {
-        self.entries.iter().filter(|(_, entry)| entry.access.read.is_some()).map(|(key, _)| key)
+        let is_read = |entry: &Entry| entry.access.read.is_some() && entry.uncommitted.is_none();
+        self.entries.iter().filter(move |(_, entry)| is_read(entry)).map(|(key, _)| key)
     }
 
     pub(crate) fn write_set(&self) -> impl Iterator<Item = &Bytes> {

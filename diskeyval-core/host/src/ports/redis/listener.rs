@@ -519,20 +519,26 @@ impl Listener {
     fn send_requests(&mut self, node: &Handle) -> usize {
         let asks = self.server.work();
         let mut waiting = 0;
+        // The writes of a busy key have a batch each, and the node's thread has no time to reply to them all.
+        let is_single = asks.iter().filter(|(_, ask)| matches!(ask, Ask::Batch(_))).count() == 1;
         for (number, ask) in asks {
             if let Ask::Run(job) = ask {
                 self.run_job(number, *job);
                 continue;
             }
             let waker = match &ask {
-                Ask::Batch(batch) if batch.len() == 1 => {
+                Ask::Batch(batch) if is_single && batch.len() == 1 => {
                     let (listener, wakeup) = (self.itself.clone(), self.wakeup.clone());
                     Waker::from(Arc::new(DirectReply { request: number, listener, wakeup }))
                 }
                 _ => Waker::from(self.wakeup.clone()),
             };
-            let requests = if let Ask::Batch(batch) = &ask { batch.len() } else { 1 };
-            let mut pending = send(node, ask);
+            let requests = match &ask {
+                Ask::Batch(batch) => batch.len(),
+                Ask::Chain(links) => links.len(),
+                _ => 1,
+            };
+            let mut pending = send(node, number, ask);
             match pending.as_mut().poll(&mut Context::from_waker(&waker)) {
                 Poll::Ready(answer) => self.server.answered(number, answer),
                 Poll::Pending => {

@@ -102,7 +102,8 @@ impl SimulatedRedis {
                 self.pause.take_if(|pause| pause.as_mut().poll(context).is_ready());
                 return;
             }
-            self.pending.extend(asks.into_iter().map(|(number, ask)| (number, send(&self.node, ask))));
+            self.pending
+                .extend(asks.into_iter().map(|(number, ask)| (number, send(&self.node, number, ask))));
         }
     }
 
