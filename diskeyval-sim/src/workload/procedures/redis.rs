@@ -1,9 +1,11 @@
 //! Redis clients of each node. Each program repeats one round, which ends early at an error or a closed connection.
 
 use core::time::Duration;
+use std::cell::RefCell;
+use std::rc::Rc;
 
-use diskeyval_core::host::Handle;
-use diskeyval_core::{Index, Op, Read};
+use diskeyval_core::host::{Handle, WatchEvent};
+use diskeyval_core::{Index, KeyRange, Op, Read, Update};
 
 use super::programs::{Shared, number, span};
 use super::redis_port::{Port, Reply};
@@ -11,7 +13,8 @@ use crate::schedule::choice::Choices;
 use crate::workload::tasks::{Place, Process};
 
 /// What has to go on once a majority is undisturbed.
-pub(super) const ALL: &[&str] = &["transaction", "script", "watch", "slow script", "expiry", "edit"];
+pub(super) const ALL: &[&str] =
+    &["transaction", "script", "watch", "slow script", "expiry", "edit", "hot key"];
 
 /// Moves a value to the other of two keys, and returns how often it has moved. If it were lost, a number would come again.
 const MOVE: &str = "local from, to = KEYS[1], KEYS[2] \
@@ -44,6 +47,23 @@ pub(super) fn begin(process: &mut Process, place: Place, seed: u64, book: &Share
     process.spawn(client(30).count());
     process.spawn(client(31).take_turns());
     process.spawn(client(32).stay_idle());
+    let reported = Rc::new(RefCell::new(Reported::default()));
+    process.spawn(client(33).watch_hot_keys(reported.clone()));
+    process.spawn(client(34).write_hot_keys(reported));
+}
+
+/// The prefix of the keys that the clients of all nodes write at once, under the eyes of a watcher.
+const HOT: &str = "hot/";
+
+/// What the watcher of the hot keys has reported.
+#[derive(Default)]
+struct Reported {
+    /// The updates since the present round began.
+    updates: Vec<Update>,
+    /// The revision of the last event, once the watch has begun.
+    revision: Option<u64>,
+    /// The watcher has missed updates of the present round.
+    has_gap: bool,
 }
 
 struct Client {
@@ -233,6 +253,84 @@ impl Client {
             self.blame("H14", &format!("a key of {before} s has {left} s left after the clock was set"));
         }
         self.book.borrow_mut().complete("expiry");
+        Some(())
+    }
+
+    async fn watch_hot_keys(self, reported: Rc<RefCell<Reported>>) {
+        loop {
+            if let Ok(mut watcher) = self.handle.watch(KeyRange::prefix(HOT)).await {
+                reported.borrow_mut().has_gap = true;
+                loop {
+                    reported.borrow_mut().revision = Some(watcher.position().revision());
+                    match watcher.next().await {
+                        Some(WatchEvent::Update(update)) => reported.borrow_mut().updates.push(update),
+                        Some(_) => reported.borrow_mut().has_gap = true,
+                        None => break,
+                    }
+                }
+            }
+            self.handle.sleep(LOOK_EVERY).await;
+        }
+    }
+
+    async fn write_hot_keys(mut self, reported: Rc<RefCell<Reported>>) {
+        loop {
+            self.handle.sleep(span(&mut self.choices, 3_000)).await;
+            reported.replace_with(|old| Reported { revision: old.revision, ..Reported::default() });
+            self.write_under_watch(&reported).await;
+        }
+    }
+
+    /// Lets several clients set two keys at once, some by a pipeline, and compares their replies with the updates of the watcher.
+    async fn write_under_watch(&mut self, reported: &RefCell<Reported>) -> Option<()> {
+        let (command, mut clients) = (*self.choices.pick(&["SET", "GETSET"]), Vec::new());
+        for _ in 0..2 {
+            let count = *self.choices.pick(&[1, 1, 2, 5]);
+            let values: Vec<String> = (0..count).map(|_| format!("h{}", self.unique())).collect();
+            let request = |value| format!("{command} {HOT}{} {value}", self.choices.pick(&["a", "a", "b"]));
+            let (client, requests): (_, Vec<String>) =
+                (self.port.connect(), values.iter().map(request).collect());
+            client.send(&requests.iter().map(String::as_str).collect::<Vec<_>>());
+            clients.push((client, values));
+        }
+        let mut replies = Vec::new();
+        for (place, (client, values)) in clients.iter().enumerate() {
+            for value in values {
+                replies.push((place, value, client.next().await?));
+            }
+        }
+        let end = self.handle.set(format!("{HOT}end"), format!("h{}", self.unique())).await.ok()?.revision;
+        for _ in 0..LOOKS {
+            if reported.borrow().revision >= Some(end) {
+                break;
+            }
+            self.handle.sleep(LOOK_EVERY).await;
+        }
+        let Reported { updates, revision, has_gap } = &*reported.borrow();
+        (*revision >= Some(end)).then_some(())?;
+        let mut last = [0; 2];
+        for (place, value, reply) in replies.into_iter().filter(|_| !has_gap) {
+            let sets_it = |update: &&Update| update.value.as_ref().is_some_and(|found| found == value);
+            match (&reply, &updates.iter().filter(sets_it).collect::<Vec<_>>()[..]) {
+                (Reply::Error(why), [] | [_]) if why.starts_with("UNKNOWN") => {}
+                (Reply::Error(_), []) => {}
+                (Reply::Text(_) | Reply::Null, [update]) => {
+                    let text = |value: &[u8]| Reply::Text(String::from_utf8_lossy(value).into());
+                    let previous = update.previous.as_ref().map_or(Reply::Null, |found| text(&found.value));
+                    if update.revision < last[place] || command == "GETSET" && reply != previous {
+                        self.blame("H18", &format!("the update to {value} is out of order: {reply:?}"));
+                    }
+                    last[place] = update.revision;
+                }
+                (_, found) => {
+                    self.blame(
+                        "H18",
+                        &format!("`{command}` of {value} gets {reply:?}, and has {} updates", found.len()),
+                    );
+                }
+            }
+        }
+        self.book.borrow_mut().complete("hot key");
         Some(())
     }
 
