@@ -55,11 +55,14 @@ impl Undo<'_> {
                 Some(_) => "; a restart with a larger `historyBytes` reaches back to the last snapshot",
                 None => "",
             };
+            let lack = match status.history_after() {
+                oldest if oldest > self.after => format!("reaches back only to revision {oldest}"),
+                _ => "no longer has all versions of large values among these keys".into(),
+            };
             return Err(refused(format!(
-                "the history of this node reaches back only to revision {}, so nothing was changed: try {first}the node at which \
+                "the history of this node {lack}, so nothing was changed: try {first}the node at which \
                  `delete --prefix` ran, or one that has run for longer, or take the keys from a backup (`diskeyval backup export`, and \
-                 for overwritten keys `import --between`){restart}",
-                status.history_after()
+                 for overwritten keys `import --between`){restart}"
             )));
         }
         copies().try_for_each(|copy| self.restore_copy(copy, &mut seen, &oldest))
