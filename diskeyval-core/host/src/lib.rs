@@ -55,7 +55,7 @@ pub use driver::event_log::EventLog;
 pub use driver::inbox::{Admission, Inbox, InboxMessage, Requester};
 pub use driver::memory::dedicate_process;
 pub use driver::node_state::{NodeState, StopReason};
-pub use driver::overrides::is_off_in_vain;
+pub use driver::overrides::{check_switches, is_off_in_vain};
 pub use driver::recorders::{FlightHandle, PendingRecordings, Recorders};
 pub use driver::start::{PreparedClient, PreparedNode, bind, client_name, prepare, prepare_client};
 pub use driver::turns::{Adapter, Answered, Driven, Tickets, Turns};

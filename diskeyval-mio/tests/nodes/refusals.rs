@@ -169,6 +169,54 @@ fn a_variable_that_asks_in_vain_for_tls_leaves_no_plain_redis_port() {
 }
 
 #[test]
+fn a_variable_that_asks_in_vain_for_passwords_or_client_certificates_leaves_no_open_redis_port() {
+    let dir = Scratch::with_certs(&["redis"]);
+    fs::write(dir.file("password"), "hidden").expect("a file");
+    let plain = "--alone --data data --redis 127.0.0.1:0";
+    let encrypted = format!("{plain} --redis-cert redis.pem --redis-key redis-key.pem");
+    for (port, names, option, file) in [
+        (plain, ["PASSWORD", "PASWORD_FILE", "USER_FILE", "ACLFILE"], "password-file", "password"),
+        (&encrypted, ["CLIENTCA", "CLIENT_CA_FILE", "TLS_CA_CERT", "CLEINT_CA"], "client-ca", "ca.pem"),
+    ] {
+        for name in names.map(|name| format!("DISKEYVAL_REDIS_{name}")) {
+            let remedy = format!("DISKEYVAL_REDIS_{}", option.to_uppercase().replace('-', "_"));
+            assert!(
+                !is_refused(&dir, &format!("{port} {name}=hidden"), &[&name, &remedy]).contains("hidden")
+            );
+        }
+        starts(&dir, &format!("{port} --redis-{option} {file} DISKEYVAL_REDIS_{}=x", names[0]));
+    }
+}
+
+#[test]
+fn a_switch_that_is_off_in_vain_is_refused_if_it_can_lose_data() {
+    let dir = Scratch::with_certs(&["n1"]);
+    let file = r#"{"nodeId": "n1", "bootstrap": true, "temporary": true}"#;
+    fs::write(dir.file("node.json"), file).expect("a file");
+    let node = "--config node.json --certs .";
+    is_refused(
+        &dir,
+        &format!("{node} --data data DISKEYVAL_BOOTSTRAP=false"),
+        &["DISKEYVAL_BOOTSTRAP", "empty cluster"],
+    );
+    is_refused(&dir, &format!("{node} DISKEYVAL_TEMPORARY=false"), &["DISKEYVAL_TEMPORARY", "would be lost"]);
+    starts(&dir, &format!("{node} --data data DISKEYVAL_TEMPORARY=false"));
+
+    let variables =
+        [("DISKEYVAL_ID", "n1"), ("DISKEYVAL_BOOTSTRAP", "false"), ("DISKEYVAL_TEMPORARY", "true")];
+    let config = Config::from_variables(variables).expect("valid").bootstrap();
+    assert!(error_of_programs(config).to_string().contains("DISKEYVAL_BOOTSTRAP"));
+}
+
+#[test]
+fn an_empty_prefix_in_a_program_is_refused() {
+    let config = |access| Config::new("n1").expect("a name").allow(access);
+    let all = diskeyval_mio::ClientAccess::to_read("web").expect("a name");
+    assert!(error_of_programs(config(all.clone().prefix(""))).to_string().contains("would allow all keys"));
+    assert!(config(all.clone()).validate().is_ok() && config(all.prefix("app/")).validate().is_ok());
+}
+
+#[test]
 fn an_empty_prefix_is_refused() {
     let dir = Scratch::new();
     for (rule, name) in [

@@ -5,7 +5,7 @@ use std::slice;
 
 use diskeyval_proto::internal::ConfigExt;
 use diskeyval_proto::internal::options::{Given, apply, values, variables::name_of};
-use diskeyval_proto::{Config, Discovery};
+use diskeyval_proto::{Config, ConfigError, Discovery};
 use serde_json::Value;
 
 /// Returns the names of the variables that had an effect when they were read, and no longer have it.
@@ -30,6 +30,25 @@ pub fn is_off_in_vain(option: &Given, config: &Config) -> bool {
         "alone" => config.alone,
         _ => is_applied(&Given { value: "true".into(), ..option.clone() }, config),
     }
+}
+
+/// Refuses a switch that is given as `false` but stays on, if it can then lose data.
+///
+/// # Errors
+/// [`ConfigError::BadVariable`], which names the switch.
+pub fn check_switches(given: &[Given], config: &Config) -> Result<(), ConfigError> {
+    for one in given.iter().filter(|one| !config.alone && is_off_in_vain(one, config)) {
+        let danger = match one.option.name() {
+            "bootstrap" => "nodes whose volumes are missing would start an empty cluster",
+            "temporary" if config.persistence.is_none() => "the data would be lost when this node stops",
+            _ => continue,
+        };
+        let why = format!(
+            "it is false, but the file or the program turns it on, so {danger}: remove one of the two"
+        );
+        return Err(ConfigError::BadVariable { name: one.spell(one.option.name()), why });
+    }
+    Ok(())
 }
 
 /// Returns `true` if applying an option again adds nothing to a configuration.

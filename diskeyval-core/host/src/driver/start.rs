@@ -117,6 +117,7 @@ pub fn prepare(listener: &TcpListener, config: &mut Config) -> Result<PreparedNo
     let local_addr =
         listener.local_addr().map_err(|source| StartError::io("ask for the address of a socket", source))?;
     super::directories::check(config)?;
+    super::overrides::check_switches(&config.variables().given(), config)?;
     for name in super::overrides::overridden_variables(config) {
         let remedy = if name == "DISKEYVAL_DATA" {
             "call `persist_by_default` in place of `persist`"

@@ -429,7 +429,7 @@ impl Config {
     /// # Errors
     /// The first problem found. It names the option and its valid values.
     pub fn validate(&self) -> Result<Settings, ConfigError> {
-        self.variables.check_redis_tls(self)?;
+        self.variables.check_redis_port(self)?;
         if self.alone { without_cluster(self)?.settings() } else { self.settings() }
     }
 

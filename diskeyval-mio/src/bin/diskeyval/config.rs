@@ -9,7 +9,7 @@ use std::{env, io};
 
 use diskeyval_host::options::variables::Variables;
 use diskeyval_host::options::{self, Given, Unusable};
-use diskeyval_host::{check_replaced_directory, choose_id, is_off_in_vain, read_pem};
+use diskeyval_host::{check_replaced_directory, check_switches, choose_id, is_off_in_vain, read_pem};
 use diskeyval_mio::{Config, Discovery, Secret, StartError, StorageFault};
 use diskeyval_proto::internal::ConfigExt;
 
@@ -70,6 +70,7 @@ fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
             _ => format!("{name}: {}", one.explain(why)),
         }));
     }
+    check_switches(given, &config).map_err(Failure::input)?;
     let warnings = overridden_settings(&of_file, given, &config);
     config.warnings_mut().extend(warnings);
     if let Some(kept) = &of_file.persistence {
@@ -133,7 +134,7 @@ pub(crate) fn assemble(args: &NodeArgs, variables: &Variables) -> Result<Config,
     if let Some(dir) = variables.get("data").and_then(|dir| paths::expand(dir.as_ref()).ok()) {
         note_replaced_directory("DISKEYVAL_DATA", &dir, &mut config)?;
     }
-    variables.check_redis_tls(&config).map_err(Failure::input)?;
+    variables.check_redis_port(&config).map_err(Failure::input)?;
     config.set_from_operator();
     // Errors in the options are reported before certificates are read.
     config.validate().map_err(Failure::input)?;

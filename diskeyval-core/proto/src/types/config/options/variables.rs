@@ -25,8 +25,31 @@ pub const OF_THE_COMMAND: [&str; 11] = [
     "instance",
 ];
 
-/// The options that give the Redis port TLS.
-const REDIS_TLS: [&str; 5] = ["redis-tls", "redis-cert", "redis-key", "redis-client-ca", "redis-tls12"];
+/// Something that protects the Redis port.
+struct Protection {
+    name: &'static str,
+    options: &'static [&'static str],
+    /// What other programs have in the names of such variables, after `REDIS`. A name ends with `_`.
+    parts: &'static [&'static str],
+}
+
+const TLS: Protection = Protection {
+    name: "TLS",
+    options: &["redis-tls", "redis-cert", "redis-key", "redis-client-ca", "redis-tls12"],
+    parts: &["TLS", "SSL", "CERT", "CRT", "KEY_FILE", "KEYFILE", "_CA_"],
+};
+
+const PASSWORDS: Protection = Protection {
+    name: "passwords",
+    options: &["redis-password-file", "redis-users-file"],
+    parts: &["PASS", "USERS", "ACL"],
+};
+
+const CLIENT_CA: Protection = Protection {
+    name: "CA for clients",
+    options: &["redis-client-ca"],
+    parts: &["_CA_", "CLIENTCA", "CACERT", "CAFILE", "MTLS", "AUTH_CLIENTS"],
+};
 
 /// The beginnings of variables that are no options: `lock` sets the first one, and the others belong to the demo and to tests.
 const NO_OPTIONS: [&str; 9] = [
@@ -112,27 +135,38 @@ impl Variables {
         self.0.iter().filter_map(warning).collect()
     }
 
-    /// Checks that no variable asks in vain for TLS at the Redis port, which would send passwords and data as plain text.
+    /// Checks that no variable asks in vain for a protection of the Redis port: TLS, passwords or certificates of clients.
     ///
     /// # Errors
-    /// [`ConfigError::BadVariable`] if the port has no TLS, and a variable is or resembles an option for that.
-    pub fn check_redis_tls(&self, config: &Config) -> Result<(), ConfigError> {
-        if config.redis.as_ref().is_none_or(|redis| redis.tls.is_some()) {
-            return Ok(());
-        }
-        let asks_for_tls = |(name, value): &(&String, &String)| {
-            resembles_redis_tls(&name.to_uppercase())
+    /// [`ConfigError::BadVariable`] if the port lacks one, and a variable is or resembles an option for it.
+    pub fn check_redis_port(&self, config: &Config) -> Result<(), ConfigError> {
+        let Some(redis) = &config.redis else { return Ok(()) };
+        let has_client_ca = redis.tls.as_ref().is_some_and(|tls| tls.client_ca.is_some());
+        let has_password =
+            redis.password.is_some() || redis.password_file.is_some() || redis.users_file.is_some();
+        let protections =
+            [(redis.tls.is_some(), &TLS), (has_password, &PASSWORDS), (has_client_ca, &CLIENT_CA)];
+        protections
+            .into_iter()
+            .filter(|(is_there, _)| !is_there)
+            .try_for_each(|(_, missing)| self.check_unasked(missing))
+    }
+
+    fn check_unasked(&self, missing: &Protection) -> Result<(), ConfigError> {
+        let asks_for_it = |(name, value): &(&String, &String)| {
+            missing.is_meant_by(&name.to_uppercase())
                 && values::switch(value) != Ok(false)
                 && !is_set_by_others(name, value)
         };
-        let Some((name, _)) = self.0.iter().find(asks_for_tls) else { return Ok(()) };
-        let options = REDIS_TLS.map(name_of);
+        let Some((name, _)) = self.0.iter().find(asks_for_it) else { return Ok(()) };
+        let (what, options) =
+            (missing.name, Vec::from_iter(missing.options.iter().map(|option| name_of(option))));
         let why = match options.contains(name) {
-            true => {
-                "the program sets a Redis port without TLS: give that port TLS, or remove the variable".into()
-            }
+            true => format!(
+                "the program sets a Redis port without {what}: give that port {what}, or remove the variable"
+            ),
             false => format!(
-                "it is no option, so the Redis port would have no TLS: remove it, or correct it to one of {}",
+                "it is no option, so the Redis port would have no {what}: remove it, or correct it to one of {}",
                 options.join(", ")
             ),
         };
@@ -140,14 +174,18 @@ impl Variables {
     }
 }
 
-/// Returns `true` for an option for TLS at the Redis port, for one with a slip, and for the names that other programs use.
-fn resembles_redis_tls(name: &str) -> bool {
-    let is_of_tls = |rest: &str| {
-        ["TLS", "SSL", "CERT", "CRT", "KEY_FILE", "KEYFILE"].iter().any(|part| rest.contains(part))
-            || rest.split('_').any(|word| word == "CA")
-    };
-    name.strip_prefix("DISKEYVAL_REDIS").is_some_and(is_of_tls)
-        || REDIS_TLS.iter().any(|option| distance(name, &name_of(option)) <= 2)
+impl Protection {
+    /// Returns `true` for one of its options, for one with a slip, and for the names that other programs use.
+    fn is_meant_by(&self, name: &str) -> bool {
+        let has_part = |rest: &str| self.parts.iter().any(|part| format!("{rest}_").contains(part));
+        let is_other_option = || {
+            NodeOption::all()
+                .any(|other| name_of(other.name()) == name && !self.options.contains(&other.name()))
+        };
+        (name.strip_prefix("DISKEYVAL_REDIS").is_some_and(has_part)
+            || self.options.iter().any(|option| distance(name, &name_of(option)) <= 2))
+            && !is_other_option()
+    }
 }
 
 /// Returns `true` for [`NO_OPTIONS`], and for what Kubernetes makes of a service whose name begins with `diskeyval`.
@@ -189,7 +227,7 @@ impl Config {
     /// that Kubernetes makes of a service called `diskeyval`. The node logs a warning for any other `DISKEYVAL_` variable that has no effect.
     ///
     /// What the program sets afterwards overrides a variable, and the node logs a warning for that, too. It does not start if a variable
-    /// without effect would leave the Redis port without TLS, or a new node's data outside the directory that was meant.
+    /// without effect would leave the Redis port without TLS or passwords, or a new node's data outside the directory that was meant.
     ///
     /// # Errors
     /// [`ConfigError::BadVariable`], which names the variable.

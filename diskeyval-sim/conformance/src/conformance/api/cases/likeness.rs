@@ -83,9 +83,10 @@ const DIFFERENCES: &[Difference] = &[
 ];
 
 pub(super) fn clients_are_like_nodes(fixture: &Fixture<'_>) {
-    let rule = |name, prefix: &str| ClientAccess::to_write(name).expect("a good name").prefix(prefix);
+    let rule = |name| ClientAccess::to_write(name).expect("a good name");
     let lock = format!("lock/{}/{LOCK}/", LOCK.len());
-    let cluster = Cluster::new(fixture, &[rule("all", ""), rule("app", "app/"), rule("app", &lock)]);
+    let cluster =
+        Cluster::new(fixture, &[rule("all"), rule("app").prefix("app/"), rule("app").prefix(&lock)]);
     let (node, given) = (&cluster.nodes[0], |prefix| Given { prefix });
     // These end the store.
     let last = [Method::register, Method::stop, Method::ended, Method::end];
