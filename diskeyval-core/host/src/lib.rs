@@ -43,7 +43,7 @@ pub use disk::directory::Directory;
 pub use disk::files::{DiskBackend, Files, completes_with, describe_disk_op};
 pub use disk::recover::{RecoverError, Recoverable, Recovered};
 pub use disk::restore::{restore, restore_named};
-pub use disk::text_files::{describe_lookalike, read_pem, read_text};
+pub use disk::text_files::{check_start_of_text, decoded, describe_lookalike, read_pem, read_text};
 pub use disk::thread::DiskThread;
 pub use disk::volume::VolumeGauge;
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};

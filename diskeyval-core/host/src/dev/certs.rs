@@ -279,7 +279,7 @@ fn uri(identity: &Identity) -> Result<SanType, CertsError> {
 /// Returns a name that no other CA has. With equal names, a certificate of the other CA would be reported as a forgery
 /// instead of as unknown.
 fn unique_name(name: &str, key: &KeyPair) -> String {
-    let tail: String = key.public_key_raw().iter().rev().take(4).map(|byte| format!("{byte:02x}")).collect();
+    let tail = hex::encode(Vec::from_iter(key.public_key_raw().iter().rev().take(4).copied()));
     let name: String = name.chars().take(MAX_CA_NAME - 1 - tail.len()).collect();
     format!("{name} {tail}")
 }

@@ -1,24 +1,43 @@
-//! Reads text files as they occur in practice: with a byte order mark, in UTF-16 from a Windows shell, with
-//! comments in an old code page.
+//! Reads text as it occurs in practice: with a byte order mark, in UTF-16 from a Windows shell, with comments in an old code page.
 
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use encoding_rs_io::DecodeReaderBytesBuilder;
+
 /// Certificates and configurations are never larger.
 const MAX_FILE: u64 = 1 << 20;
 
-/// Reads a text file of at most 1 MiB, in UTF-8 or UTF-16. Removes a byte order mark.
+/// Returns the input without its byte order mark, and in UTF-8 if that mark says UTF-16. All other bytes pass as they are.
+pub fn decoded(input: impl Read) -> impl Read {
+    DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input)
+}
+
+/// Refuses the beginning of a [`decoded`] text if it is UTF-16 that had no byte order mark. Our texts begin with ASCII.
+///
+/// # Errors
+/// [`io::ErrorKind::InvalidData`], with the remedy.
+pub fn check_start_of_text(start: &[u8]) -> io::Result<()> {
+    if start.iter().take(2).any(|byte| *byte == 0) {
+        return Err(invalid("it is UTF-16 without a byte order mark, or no text: save it as UTF-8".into()));
+    }
+    Ok(())
+}
+
+/// Reads a text file of at most 1 MiB, in UTF-8 or UTF-16. Removes byte order marks, and ends all lines with a line feed.
 ///
 /// # Errors
 /// Those of the operating system; [`io::ErrorKind::InvalidData`] if the file is too large, or has a line in
 /// another encoding.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    decode(read(path)?).map_err(|bytes| {
-        let valid = String::from_utf8_lossy(&bytes);
-        let line = valid.split('\u{fffd}').next().unwrap_or_default().matches('\n').count() + 1;
+    let bytes = read(path)?;
+    let text = str::from_utf8(&bytes).map_err(|error| {
+        let line =
+            plain_lines(&String::from_utf8_lossy(&bytes[..error.valid_up_to()])).matches('\n').count() + 1;
         invalid(format!("line {line} is not UTF-8: save the file in that encoding"))
-    })
+    })?;
+    Ok(plain_lines(text))
 }
 
 /// Reads a file of PEM text, like [`read_text`]. Comments may be in any encoding.
@@ -35,7 +54,7 @@ pub fn read_pem(path: &Path) -> io::Result<String> {
                    -out NEW.pem` both of PKCS#12 (.p12, .pfx)";
         return Err(invalid(why.to_owned()));
     }
-    Ok(decode(bytes).unwrap_or_else(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+    Ok(plain_lines(&String::from_utf8_lossy(&bytes)))
 }
 
 /// Names a character that web pages and word processors put in the place of one that can be typed.
@@ -68,26 +87,17 @@ fn read(path: &Path) -> io::Result<Vec<u8>> {
         return Err(invalid("the name of a file is wanted here, not its text".to_owned()));
     }
     let mut bytes = Vec::new();
-    File::open(path)?.take(MAX_FILE + 1).read_to_end(&mut bytes)?;
+    decoded(File::open(path)?).take(MAX_FILE + 1).read_to_end(&mut bytes)?;
+    check_start_of_text(&bytes)?;
     if bytes.len() as u64 > MAX_FILE {
         return Err(invalid(format!("it has more than {MAX_FILE} bytes")));
     }
     Ok(bytes)
 }
 
-/// Decodes a text. Returns the bytes if they have neither encoding.
-fn decode(bytes: Vec<u8>) -> Result<String, Vec<u8>> {
-    let units = |unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.chunks_exact(2).map(|two| unit([two[0], two[1]])).collect();
-        String::from_utf16_lossy(&units)
-    };
-    let text = match bytes[..] {
-        // These files begin with ASCII, so without a byte order mark the zeros show the encoding.
-        [0xff, 0xfe, ..] | [1..=0xff, 0, ..] => units(u16::from_le_bytes),
-        [0xfe, 0xff, ..] | [0, 1..=0xff, ..] => units(u16::from_be_bytes),
-        _ => String::from_utf8(bytes).map_err(std::string::FromUtf8Error::into_bytes)?,
-    };
-    Ok(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
+/// A file that was joined from several has a byte order mark where each began.
+fn plain_lines(text: &str) -> String {
+    text.replace("\r\n", "\n").replace('\r', "\n").replace("\n\u{feff}", "\n")
 }
 
 fn invalid(why: String) -> io::Error {
@@ -108,20 +118,26 @@ mod tests {
     }
 
     #[test]
-    fn text_is_read_in_the_encodings_of_windows() {
-        let text = "{\"a\": \"Z\u{fc}rich\"}\r\n";
-        let marked = format!("\u{feff}{text}");
+    fn text_is_read_as_editors_and_shells_save_it() {
+        let text = "# Z\u{fc}rich \u{1f511}\nkey\n";
         let utf_16 =
             |text: &str, unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
-        for bytes in [
-            text.as_bytes().to_vec(),
-            marked.as_bytes().to_vec(),
-            utf_16(&marked, u16::to_le_bytes),
-            utf_16(&marked, u16::to_be_bytes),
-            utf_16(text, u16::to_le_bytes),
-            utf_16(text, u16::to_be_bytes),
-        ] {
-            assert_eq!(with_file("encodings", &bytes, read_text).expect("text"), text, "{bytes:?}");
+        for end in ["\n", "\r\n", "\r", "\r\n\u{feff}"] {
+            let (plain, marked) = (text.replace('\n', end), format!("\u{feff}{}", text.replace('\n', end)));
+            for read in [read_text, read_pem] {
+                for bytes in [
+                    plain.as_bytes().to_vec(),
+                    marked.as_bytes().to_vec(),
+                    utf_16(&marked, u16::to_le_bytes),
+                    utf_16(&marked, u16::to_be_bytes),
+                ] {
+                    assert_eq!(with_file("encodings", &bytes, read).expect("text"), text, "{bytes:?}");
+                }
+                for bytes in [utf_16(&plain, u16::to_le_bytes), utf_16(&plain, u16::to_be_bytes)] {
+                    let error = with_file("unmarked", &bytes, read).expect_err("it has no mark");
+                    assert!(error.to_string().contains("UTF-16 without a byte order mark"), "{error}");
+                }
+            }
         }
     }
 

@@ -12,7 +12,6 @@ use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::node_of_superblock;
 use diskeyval_proto::{Address, Config, Discovery, FileName, NodeId, Request};
 
-use super::secret::hex;
 use crate::crypto::seed;
 use crate::error::{StartError, io_error_text};
 use crate::net::sockets::resolve;
@@ -30,7 +29,7 @@ pub fn choose_id(config: &mut Config) -> Result<(), StartError> {
     if config.discovery.is_some() && config.node_id.as_str() == Discovery::DRAWN_ID {
         config.node_id = match stored_id(config) {
             Some(id) => id,
-            None => NodeId::new(&format!("n-{}", hex(&seed()?.0[..6])))?,
+            None => NodeId::new(&format!("n-{}", hex::encode(&seed()?.0[..6])))?,
         };
     }
     Ok(())

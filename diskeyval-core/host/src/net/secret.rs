@@ -28,7 +28,7 @@ const REMEDY: &str =
 /// # Errors
 /// The machine has no random numbers.
 pub fn new_secret() -> Result<String, StartError> {
-    Ok(hex(&seed()?.0))
+    Ok(hex::encode(seed()?.0))
 }
 
 /// Returns a warning if every user can read this file with a secret.
@@ -55,10 +55,6 @@ pub(crate) fn fingerprints(certificates: &diskeyval_proto::Certificates) -> Vec<
     all.dedup();
     all.truncate(MAX_SECRETS);
     all
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 fn bad(why: impl fmt::Display) -> ConfigError {
@@ -198,7 +194,7 @@ mod derived {
             &PKCS_ED25519,
         )?;
         // With equal names, a certificate of another secret would be reported as a forgery.
-        let mut params = params(&format!("{}{}", super::CA_NAME, super::hex(&key.public_key_raw()[..4])));
+        let mut params = params(&format!("{}{}", super::CA_NAME, hex::encode(&key.public_key_raw()[..4])));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         CertifiedIssuer::self_signed(params, key)
@@ -234,7 +230,7 @@ mod tests {
     fn a_secret_keeps_its_authority() {
         let authority = derived::authority(&decode(SECRET).expect("a secret")).expect("a CA");
         assert_eq!(
-            hex(authority.key().public_key_raw()),
+            hex::encode(authority.key().public_key_raw()),
             "548074c3f0a93607e8431c43e570ad24bd994545c359b73a97c9bc02d42042cd"
         );
         let subject = b"diskeyval secret 548074c3";

@@ -1,6 +1,5 @@
 //! Commands from another program: one command a line on stdin, one answer a line on stdout.
 
-use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read, Write};
 
 use diskeyval_host::command::{Call, Reply, read_command, respond};
@@ -48,123 +47,101 @@ pub(crate) fn is_last_line_whole() -> bool {
     !has_left
 }
 
-/// Returns the input as UTF-8, with line feeds. A Windows shell may redirect UTF-16, which starts with bytes that no command
-/// starts with. Some editors and spreadsheets end lines with a carriage return alone.
-pub(crate) fn decoded(mut input: impl BufRead + 'static) -> io::Result<Box<dyn BufRead>> {
-    let unit = match input.fill_buf()? {
-        [0xff, ..] | [_, 0, ..] => u16::from_le_bytes,
-        [0xfe | 0, ..] => u16::from_be_bytes,
-        chunk if ends_lines_by_carriage_returns(chunk) => {
-            return Ok(Box::new(BufReader::new(CarriageReturns(input))));
-        }
-        _ => return Ok(Box::new(input)),
-    };
-    Ok(Box::new(BufReader::new(Utf16 { input, unit, left: VecDeque::new() })))
+/// Returns the input as UTF-8, which a Windows shell may have redirected as UTF-16. Waits for the first line.
+///
+/// # Errors
+/// Also if that line shows a form that would be misread.
+pub(crate) fn decoded(input: impl Read + 'static) -> io::Result<Box<dyn BufRead>> {
+    let mut input = BufReader::new(WholeCharacters { input: diskeyval_host::decoded(input), last: [0; 3] });
+    let mut first = Vec::new();
+    input.by_ref().take(EXAMINED).read_until(b'\n', &mut first)?;
+    diskeyval_host::check_start_of_text(&first)?;
+    if ends_lines_by_carriage_returns(&first) {
+        return Err(invalid(
+            "its lines end with a carriage return alone: convert them, as with `tr '\\r' '\\n'`",
+        ));
+    }
+    Ok(Box::new(io::Cursor::new(first).chain(input)))
 }
 
-/// Whether there is no line feed, and a command or a line of an export after a carriage return. Otherwise that may belong to a value.
-fn ends_lines_by_carriage_returns(chunk: &[u8]) -> bool {
+/// The most bytes of the first line that are examined.
+const EXAMINED: u64 = 8 << 10;
+
+/// Whether a command or a line of an export follows a carriage return. Otherwise that may belong to a value.
+fn ends_lines_by_carriage_returns(start: &[u8]) -> bool {
     let is_command = |line: &[u8]| matches!(Call::parse(line), Ok(Some(_))) || line.starts_with(b"{\"");
-    !chunk.contains(&b'\n') && chunk.split(|byte| *byte == b'\r').skip(1).any(is_command)
+    !start.ends_with(b"\n") && start.split(|byte| *byte == b'\r').skip(1).any(is_command)
 }
 
-/// Reads each carriage return as a line feed.
-struct CarriageReturns<R>(R);
+/// Fails at the end of an input that was cut within a character. The decoder replaces that, which would complete the last value.
+struct WholeCharacters<R> {
+    input: R,
+    last: [u8; 3],
+}
 
-impl<R: Read> Read for CarriageReturns<R> {
+impl<R: Read> Read for WholeCharacters<R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let read = self.0.read(into)?;
-        into[..read].iter_mut().filter(|byte| **byte == b'\r').for_each(|byte| *byte = b'\n');
+        let read = self.input.read(into)?;
+        for byte in &into[read.saturating_sub(3)..read] {
+            self.last = [self.last[1], self.last[2], *byte];
+        }
+        if read == 0 && self.last == "\u{fffd}".as_bytes() {
+            return Err(invalid(
+                "the input ends in the middle of a character: was UTF-16 cut, or something appended to it?",
+            ));
+        }
         Ok(read)
     }
 }
 
-/// Decodes one character at a time, so that a line is answered without waiting for the next one.
-struct Utf16<R> {
-    input: R,
-    unit: fn([u8; 2]) -> u16,
-    left: VecDeque<u8>,
-}
-
-impl<R: BufRead> Utf16<R> {
-    /// Returns `None` at the end of the input.
-    fn next_unit(&mut self) -> io::Result<Option<u16>> {
-        let mut bytes = self.input.by_ref().bytes();
-        match (bytes.next().transpose()?, bytes.next().transpose()?) {
-            (Some(first), Some(second)) => Ok(Some((self.unit)([first, second]))),
-            // A program that knows no UTF-16 may have appended a line feed.
-            (None | Some(b'\n'), _) => Ok(None),
-            (Some(_), None) => Err(cut_character()),
-        }
-    }
-}
-
-fn cut_character() -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, "the input is UTF-16, and ends in the middle of a character")
-}
-
-impl<R: BufRead> Read for Utf16<R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        if self.left.is_empty()
-            && let Some(first) = self.next_unit()?
-        {
-            let is_pair = (0xd800..0xdc00).contains(&first);
-            let second = if is_pair { Some(self.next_unit()?.ok_or_else(cut_character)?) } else { None };
-            for character in char::decode_utf16([first].into_iter().chain(second)) {
-                let character = character.unwrap_or(char::REPLACEMENT_CHARACTER);
-                self.left.extend(character.encode_utf8(&mut [0; 4]).bytes());
-            }
-        }
-        self.left.read(into)
-    }
+fn invalid(why: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, why)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn read(bytes: &[u8]) -> Result<Vec<u8>, String> {
+        let mut read = Vec::new();
+        let done =
+            decoded(io::Cursor::new(bytes.to_vec())).and_then(|mut input| input.read_to_end(&mut read));
+        done.map(|_| read).map_err(|error| error.to_string())
+    }
+
+    fn utf_16(text: &str) -> [Vec<u8>; 2] {
+        [u16::to_le_bytes, u16::to_be_bytes].map(|unit| text.encode_utf16().flat_map(unit).collect())
+    }
+
     #[test]
     fn a_cut_character_is_an_error_and_not_the_end_of_a_value() {
-        let bytes: Vec<u8> = "\u{feff}a\u{1f511}".encode_utf16().flat_map(u16::to_le_bytes).collect();
-        let is_read =
-            |bytes: &[u8]| decoded(io::Cursor::new(bytes.to_vec())).and_then(io::read_to_string).is_ok();
-        assert!((2..=bytes.len()).filter(|cut| is_read(&bytes[..*cut])).eq([2, 4, 8]));
-        assert!(is_read(&[&bytes[..], b"\n"].concat()));
+        for bytes in utf_16("\u{feff}a\u{1f511}") {
+            assert!((3..=bytes.len()).filter(|cut| read(&bytes[..*cut]).is_ok()).eq([4, 8]));
+        }
     }
 
     #[test]
     fn commands_are_read_as_editors_and_shells_save_them() {
         let text = "set a \u{fc}\u{1f511}\r\nget a\r\n";
         let marked = format!("\u{feff}{text}");
-        for (text, unit) in [
-            (&marked[..], u16::to_le_bytes as fn(u16) -> [u8; 2]),
-            (&marked, u16::to_be_bytes),
-            (text, u16::to_le_bytes),
-            (text, u16::to_be_bytes),
-        ] {
-            let bytes: Vec<u8> = text.encode_utf16().flat_map(unit).collect();
-            let mut read = String::new();
-            let decoded =
-                decoded(io::Cursor::new(bytes)).and_then(|mut input| input.read_to_string(&mut read));
-            assert!(decoded.is_ok());
-            assert_eq!(read, text);
+        for bytes in utf_16(&marked).into_iter().chain([marked.into(), text.into()]) {
+            assert_eq!(read(&bytes), Ok(text.into()));
         }
-        for (given, expected) in [
-            ("set a 1\rget a\r\rquit\r", "set a 1\nget a\n\nquit\n"),
-            // A value may hold it.
-            ("set a 1\r2\nget a\r", "set a 1\r2\nget a\r"),
-            ("set a 1\r2", "set a 1\r2"),
-        ] {
-            let mut read = String::new();
-            let decoded =
-                decoded(io::Cursor::new(given)).and_then(|mut input| input.read_to_string(&mut read));
-            assert!(decoded.is_ok());
-            assert_eq!(read, expected);
+        // A value may hold any bytes.
+        for line in [&b"set a 1\r2\nget a\r"[..], b"set a 1\r2", b"set a 1\rget a\n", b"set a \xff\0", b""] {
+            assert_eq!(read(line), Ok(line.into()));
         }
-        let mut read = Vec::new();
-        let decoded =
-            decoded(io::Cursor::new(b"set a \xff")).and_then(|mut input| input.read_to_end(&mut read));
-        assert!(decoded.is_ok());
-        assert_eq!(read, b"set a \xff", "values are bytes");
+    }
+
+    #[test]
+    fn a_form_that_would_be_misread_is_refused_with_its_cause() {
+        for bytes in utf_16("set a 1\n") {
+            assert!(read(&bytes).is_err_and(|why| why.contains("without a byte order mark")));
+        }
+        for text in ["set a 1\rget a\r", "# saved\r{\"key\":\"a\",\"value\":\"1\"}\r"] {
+            for bytes in utf_16(&format!("\u{feff}{text}")).into_iter().chain([text.into()]) {
+                assert!(read(&bytes).is_err_and(|why| why.contains("carriage return alone")));
+            }
+        }
     }
 }

@@ -5,7 +5,7 @@ use diskeyval_host::command::text;
 /// Returns rows with their columns aligned. A column that is empty in all rows is left out.
 pub(crate) fn table<const N: usize>(head: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
     // Cells have keys, and texts of other machines.
-    let rows: Vec<[String; N]> = rows.into_iter().map(|row| row.map(|cell| shown(&cell))).collect();
+    let rows: Vec<[String; N]> = rows.into_iter().map(|row| row.map(|cell| text::one_line(&cell))).collect();
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let shown = (0..N).map(|column| (column, width(column))).filter(|(_, width)| *width > 0);
     let shown: Vec<(usize, usize)> =
@@ -18,25 +18,12 @@ pub(crate) fn table<const N: usize>(head: [&str; N], rows: impl IntoIterator<Ite
     std::iter::once(&head.map(String::from)).chain(&rows).map(line).collect()
 }
 
-/// Escapes what would break a line, or reverse the direction of the text after it.
-pub(crate) fn shown(text: &str) -> String {
-    let escaped = |char: char| match char {
-        '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => char.escape_unicode().to_string(),
-        _ => char.into(),
-    };
-    text::one_line(text).chars().map(escaped).collect()
-}
-
 /// A longer cell moves the rest of its own row only.
 const WIDEST: usize = 60;
 
 /// Returns a number of bytes in the largest unit that fits.
 pub(crate) fn size(bytes: u64) -> String {
-    let units = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
-    match units.into_iter().find(|(unit, _)| bytes >= *unit) {
-        Some((unit, name)) => format!("{}.{} {name}", bytes / unit, bytes % unit * 10 / unit),
-        None => format!("{bytes} bytes"),
-    }
+    bytesize::ByteSize(bytes).to_string()
 }
 
 /// Returns a time in a unit in which it has few digits.
@@ -65,10 +52,10 @@ mod tests {
             table(["NODE", "TROUBLE", "X"], rows),
             "NODE       X\nn1         a\\x1b[2J\n\u{fc}ber-long\n"
         );
-        assert_eq!(shown("a\u{202e}b"), r"a\xe2\x80\xaeb");
+        assert_eq!(text::one_line("a\u{202e}b"), r"a\xe2\x80\xaeb");
         assert_eq!(
             [size(1023), size(1536), age(119), age(7199), age(200_000)],
-            ["1023 bytes", "1.5 KiB", "119 s", "119 min", "2 days"]
+            ["1023 B", "1.5 KiB", "119 s", "119 min", "2 days"]
         );
     }
 }

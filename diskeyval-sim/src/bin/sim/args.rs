@@ -361,7 +361,7 @@ pub(crate) struct MutantsArgs {
     #[arg(long, conflicts_with_all = ["recorded", "by", "explore", "table", "seed", "file", "shrink"])]
     pub(crate) renew: bool,
     /// Give up a mutant after searching for this real time: 20s, 5m. `--recorded --search-for 0s` tries only the hints.
-    #[arg(long, value_name = "SPAN", value_parser = parse_real_time, conflicts_with = "explore")]
+    #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "explore")]
     pub(crate) search_for: Option<Duration>,
     /// The file of the hints, beside which --renew writes its schedules; `recorded.txt` of the sources otherwise.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["by", "explore", "table", "seed", "file"])]
@@ -443,20 +443,8 @@ fn parse_time(text: &str) -> Result<Duration, String> {
     Ok(span)
 }
 
-/// Parses a duration like [`parse_span`], with minutes and hours.
-fn parse_real_time(text: &str) -> Result<Duration, String> {
-    let long = [("m", 60), ("h", 3600)].into_iter().find_map(|(unit, seconds)| {
-        let number: u32 = text.strip_suffix(unit)?.parse().ok()?;
-        Some(Duration::from_secs(seconds) * number)
-    });
-    match long {
-        Some(span) => Ok(span),
-        None => parse_span(text).map_err(|error| format!("{error}, 5m or 1h")),
-    }
-}
-
 fn parse_limit(text: &str) -> Result<Duration, String> {
-    let limit = parse_real_time(text)?;
+    let limit = parse_span(text)?;
     if limit.is_zero() {
         return Err("the time limit must be greater than 0: use for example 300s, 5m or 1h".into());
     }

@@ -205,27 +205,14 @@ pub fn write_span(span: Duration) -> String {
     Span(span).to_string()
 }
 
-/// Parses a duration: `2s`, `1.5s`, `300ms`, `20us`, `7ns`.
+/// Parses a duration: `2s`, `1.5s`, `300ms`, `20us`, `7ns`, `5m`, `1h`.
 ///
 /// # Errors
 /// A message that shows the expected format.
 pub fn parse_span(text: &str) -> Result<Duration, String> {
-    let wrong = || format!("{text:?} is no span of time: say 2s, 1.5s, 300ms or 20us");
-    let units = [("ns", 1u64), ("us", 1_000), ("ms", 1_000_000), ("s", 1_000_000_000)];
-    let (number, size) = units
-        .into_iter()
-        .find_map(|(unit, size)| Some((text.strip_suffix(unit)?, size)))
-        .ok_or_else(wrong)?;
-    let (whole, part) = number.split_once('.').unwrap_or((number, ""));
-    let whole: u64 = whole.parse().map_err(|_| wrong())?;
-    let mut nanos = whole.checked_mul(size).ok_or_else(wrong)?;
-    let mut place = size;
-    for digit in part.chars() {
-        place /= 10;
-        let digit = digit.to_digit(10).filter(|_| place > 0).ok_or_else(wrong)?;
-        nanos = nanos.checked_add(u64::from(digit) * place).ok_or_else(wrong)?;
-    }
-    Ok(Duration::from_nanos(nanos))
+    // Simulated time counts nanoseconds in 64 bits.
+    let span = humantime::parse_duration(text).ok().filter(|span| u64::try_from(span.as_nanos()).is_ok());
+    span.ok_or_else(|| format!("{text:?} is no span of time: say 2s, 1.5s, 300ms, 20us, 5m or 1h"))
 }
 
 impl Plan {
@@ -578,10 +565,14 @@ mod tests {
         assert_eq!(nanos("1.5s"), Ok(1_500_000_000));
         assert_eq!(nanos("0.000001s"), Ok(1_000));
         assert_eq!(nanos("300ms"), Ok(300_000_000));
+        assert_eq!(
+            ["1.5ms", "0.25us", "5m", "1h"].map(nanos),
+            [1_500_000, 250, 300_000_000_000, 3_600_000_000_000].map(Ok)
+        );
         for span in [Duration::ZERO, Duration::from_nanos(1_500), Duration::from_millis(90_001)] {
             assert_eq!(parse_span(&write_span(span)), Ok(span));
         }
-        for wrong in ["", "5", "s", "-1s", "1.s2", "1.0000000001s", "99999999999999999999s"] {
+        for wrong in ["", "5", "s", "-1s", "1.s2", "1.0000000001s", "99999999999999999999s", "1000years"] {
             assert!(nanos(wrong).is_err(), "{wrong}");
         }
     }

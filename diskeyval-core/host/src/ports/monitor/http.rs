@@ -7,6 +7,8 @@ use super::openmetrics::Format;
 /// The largest request, in bytes.
 pub(super) const MAX_BYTES: usize = 8 << 10;
 
+const MAX_HEADERS: usize = 128;
+
 pub(super) const OK: &str = "200 OK";
 pub(super) const UNAVAILABLE: &str = "503 Service Unavailable";
 
@@ -97,16 +99,11 @@ pub(super) fn read(from: &mut impl Read) -> Result<Option<Request>, Answer> {
             Ok(0) if len == MAX_BYTES => too_long(),
             Ok(0) => bad("the request ends before its empty line"),
             Ok(read) => {
-                // The line break before the empty line may have arrived earlier.
-                let new = len.saturating_sub(2);
                 len += read;
-                if bytes[0].is_ascii_uppercase() {
-                    match end_of_head(&bytes[new..len]) {
-                        Some(end) => return parse(&bytes[..new + end]).map(Some),
-                        None => continue,
-                    }
+                match parse(&bytes[..len])? {
+                    None => continue,
+                    request => return Ok(request),
                 }
-                bad("this is no HTTP request (the monitor does not speak HTTPS)")
             }
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => {
                 Answer::text("408 Request Timeout", "the request did not arrive in time")
@@ -118,7 +115,7 @@ pub(super) fn read(from: &mut impl Read) -> Result<Option<Request>, Answer> {
 }
 
 fn too_long() -> Answer {
-    let why = format!("the request is longer than {MAX_BYTES} bytes");
+    let why = format!("the request is longer than {MAX_BYTES} bytes, or {MAX_HEADERS} headers");
     Answer::text("431 Request Header Fields Too Large", &why)
 }
 
@@ -126,54 +123,44 @@ fn bad(why: &str) -> Answer {
     Answer::text("400 Bad Request", why)
 }
 
-/// Returns the position of the empty line that ends the head of a request.
-fn end_of_head(bytes: &[u8]) -> Option<usize> {
-    let mut breaks = (0..bytes.len()).filter(|at| bytes[*at] == b'\n');
-    breaks.find(|at| matches!(bytes[at + 1..], [b'\n', ..] | [b'\r', b'\n', ..]))
-}
-
-/// Parses the head of a request.
-fn parse(head: &[u8]) -> Result<Request, Answer> {
-    let mut lines = head.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end);
-    let mut words = lines.next().unwrap_or_default().split(|byte| *byte == b' ');
-    let (Some(method), Some(target), Some(version), None) =
-        (words.next(), words.next(), words.next(), words.next())
-    else {
-        return Err(bad("the first line of a request is `GET /PATH HTTP/1.1`"));
-    };
-    match version.strip_prefix(b"HTTP/") {
-        Some([b'1', b'.', _]) => {}
-        Some(_) => return Err(Answer::text("505 HTTP Version Not Supported", "the monitor speaks HTTP/1.1")),
-        None => return Err(bad("the first line of a request ends with `HTTP/1.1`")),
+/// Parses the head of a request. Returns `None` if it is not complete yet.
+fn parse(bytes: &[u8]) -> Result<Option<Request>, Answer> {
+    let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
+    let mut request = httparse::Request::new(&mut headers);
+    match request.parse(bytes) {
+        Ok(httparse::Status::Complete(_)) => {}
+        Ok(httparse::Status::Partial) => return Ok(None),
+        Err(httparse::Error::TooManyHeaders) => return Err(too_long()),
+        Err(error) => return Err(bad(&format!("{error}: the monitor speaks HTTP/1.1, and no HTTPS"))),
     }
-    if !matches!(method, b"GET" | b"HEAD") {
+    let (method, target) = (request.method.unwrap_or_default(), request.path.unwrap_or_default());
+    if !matches!(method, "GET" | "HEAD") {
         let refusal = Answer::text("405 Method Not Allowed", "the monitor answers only GET and HEAD");
         return Err(Answer { headers: "Allow: GET, HEAD\r\n", ..refusal });
     }
     let target = match path(target) {
-        b"/" => Some(Target::Home),
-        b"/metrics" if lines.any(accepts_openmetrics) => Some(Target::Metrics(Format::OpenMetrics)),
-        b"/metrics" => Some(Target::Metrics(Format::Prometheus)),
-        b"/ready" => Some(Target::Ready),
-        b"/live" => Some(Target::Live),
+        "/" => Some(Target::Home),
+        "/metrics" if request.headers.iter().any(accepts_openmetrics) => {
+            Some(Target::Metrics(Format::OpenMetrics))
+        }
+        "/metrics" => Some(Target::Metrics(Format::Prometheus)),
+        "/ready" => Some(Target::Ready),
+        "/live" => Some(Target::Live),
         _ => None,
     };
-    Ok(Request { target, is_head: method == b"HEAD" })
+    Ok(Some(Request { target, is_head: method == "HEAD" }))
 }
 
 /// Returns the path of a request target, which may be a whole URL and have a query.
-fn path(target: &[u8]) -> &[u8] {
-    let path = match target.strip_prefix(b"http://") {
-        Some(rest) => rest.iter().position(|byte| *byte == b'/').map_or(&b"/"[..], |slash| &rest[slash..]),
+fn path(target: &str) -> &str {
+    let path = match target.strip_prefix("http://") {
+        Some(rest) => rest.find('/').map_or("/", |slash| &rest[slash..]),
         None => target,
     };
-    path.split(|byte| *byte == b'?').next().unwrap_or_default()
+    path.split('?').next().unwrap_or_default()
 }
 
-fn accepts_openmetrics(header: &[u8]) -> bool {
-    let wanted = b"application/openmetrics-text";
-    header.split_at_checked(7).is_some_and(|(name, value)| {
-        name.eq_ignore_ascii_case(b"accept:")
-            && value.windows(wanted.len()).any(|part| part.eq_ignore_ascii_case(wanted))
-    })
+fn accepts_openmetrics(header: &httparse::Header<'_>) -> bool {
+    header.name.eq_ignore_ascii_case("accept")
+        && String::from_utf8_lossy(header.value).to_ascii_lowercase().contains("application/openmetrics-text")
 }

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use bytesize::ByteSize;
 use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::{Hosts, StatusExt};
 use diskeyval_proto::{CertificateStatus, MemberStatus, Metrics, Part, Standing, Status};
@@ -49,7 +50,7 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
         term = status.term,
         keys =
             if status.keys == 1 { "1 key".into() } else { format!("{} keys", grouped(status.keys as u64)) },
-        log = size(status.log_bytes as u64),
+        log = ByteSize(status.log_bytes as u64),
         word = verdict.word,
         findings = findings(&verdict),
         quota = quota(status),
@@ -92,8 +93,8 @@ fn quota(status: &Status) -> String {
     let used = status.state_bytes;
     format!(
         "<p><label>The keys take {} of the quota of {}<meter value={used} max={quota} high={} optimum=0></meter></label></p>",
-        size(used as u64),
-        size(quota as u64),
+        ByteSize(used as u64),
+        ByteSize(quota as u64),
         quota / 5 * 4
     )
 }
@@ -191,27 +192,7 @@ fn grouped(number: u64) -> String {
     grouped
 }
 
-/// Returns a number of bytes in the largest unit that fits, with one decimal.
-fn size(bytes: u64) -> String {
-    let units = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
-    match units.into_iter().find(|(unit, _)| bytes >= *unit) {
-        Some((unit, name)) => format!("{}.{} {name}", bytes / unit, bytes % unit * 10 / unit),
-        None => format!("{bytes} bytes"),
-    }
-}
-
 /// Returns text that a browser shows as it is, inside and outside of quotes.
 fn escape(text: &dyn Display) -> String {
-    let mut escaped = String::new();
-    for char in text.to_string().chars() {
-        match char {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            '\'' => escaped.push_str("&#39;"),
-            _ => escaped.push(char),
-        }
-    }
-    escaped
+    html_escape::encode_quoted_attribute(&text.to_string()).into_owned()
 }

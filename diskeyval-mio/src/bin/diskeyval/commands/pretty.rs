@@ -6,7 +6,7 @@ use diskeyval_host::command::{Call, text};
 use diskeyval_proto::internal::SmallSort;
 use serde_json::Value;
 
-use crate::table::{age, count, shown, size, table};
+use crate::table::{age, count, size, table};
 
 /// Returns `None` if the answer is best shown as it is.
 pub(super) fn render(call: &Call, answer: &[u8]) -> Option<String> {
@@ -136,7 +136,7 @@ fn undo(undone: &Value) -> String {
             format!(
                 "{} {would}{what}: {}\n",
                 count(keys.len() as u64, "key", "keys"),
-                shown(&listed.join(", "))
+                text::one_line(&listed.join(", "))
             )
         });
     let source = "The history is too short, so only the safety copies at this node count. Other deletions since that revision are not undone.\n";
