@@ -34,7 +34,6 @@ mod usage;
 pub use answer::answer;
 pub(super) use answer::wait_for_start;
 pub use arguments::{Arguments, Mistake};
-pub use batch::{from_hex, to_hex};
 pub use call::Call;
 pub use deletion::{locate_copy, prefix_of_locks};
 pub use expiry::{COMMAND_GRACE, COMMAND_LOCK_TTL, LOCK_NEEDS_COMMAND, lock_busy_reply, lock_lost_reply};

@@ -72,7 +72,7 @@ pub(super) fn with_escaped_keys(text: &[u8]) -> Option<String> {
     for fields in &mut ops {
         for name in KEY_FIELDS {
             if let Some(digits) = fields.remove(&format!("{name}Hex")) {
-                fields.insert(name.into(), text::name(&from_hex(digits.as_str()?.as_bytes())?).into());
+                fields.insert(name.into(), text::name(&hex::decode(digits.as_str()?).ok()?).into());
                 has_any = true;
             }
         }
@@ -128,7 +128,7 @@ impl Fields {
     fn bytes(&mut self, name: &str, hex: &str) -> Result<Option<Vec<u8>>, String> {
         match (self.text(name)?, self.0.remove(hex)) {
             (given, None) => Ok(given),
-            (None, Some(digits)) => match digits.as_str().and_then(|digits| from_hex(digits.as_bytes())) {
+            (None, Some(digits)) => match digits.as_str().and_then(|digits| hex::decode(digits).ok()) {
                 None => Err(format!("`{hex}` takes two hexadecimal digits for each byte")),
                 bytes => Ok(bytes),
             },
@@ -182,22 +182,6 @@ fn operation(given: Value) -> Result<Op, String> {
         None => Ok(op),
         Some(other) => Err(format!("`{other}` has no meaning here")),
     }
-}
-
-/// Returns two hexadecimal digits for each byte.
-pub fn to_hex(bytes: &[u8]) -> String {
-    bytes
-        .iter()
-        .flat_map(|byte| [byte >> 4, byte & 15])
-        .filter_map(|digit| char::from_digit(digit.into(), 16))
-        .collect()
-}
-
-/// Returns the bytes for two hexadecimal digits each.
-pub fn from_hex(digits: &[u8]) -> Option<Vec<u8>> {
-    let (pairs, []) = digits.as_chunks() else { return None };
-    let digit = |byte: u8| char::from(byte).to_digit(16);
-    pairs.iter().map(|[high, low]| u8::try_from(digit(*high)? << 4 | digit(*low)?).ok()).collect()
 }
 
 pub(super) fn batch(node: &dyn Operate, batch: Batch) -> Result<String, Error> {

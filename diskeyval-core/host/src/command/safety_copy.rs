@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use super::operate::json;
 use super::stream::export_line;
-use super::{from_hex, to_hex};
 use crate::clock::since_1970;
 use crate::disk::data_directory::DataDirectory;
 use crate::disk::deleted::{CopyFile, Deleted};
@@ -68,7 +67,7 @@ impl NewPage<'_> {
             revision: self.revision,
             unix_ms: millis(since_1970()),
             doubtful: self.is_doubtful,
-            leased_hex: leased.map(|(key, ..)| to_hex(key)).collect(),
+            leased_hex: leased.map(|(key, ..)| hex::encode(key)).collect(),
         };
         writeln!(file, "# {}", json(&mark))?;
         for (key, value, lifetime) in &self.pairs {
@@ -130,8 +129,12 @@ impl Writer {
     ) -> Result<Writer, String> {
         deleted.prune(status.quota().map_or(u64::MAX, |(quota, _)| quota as u64));
         let writer = Writer(deleted.new_file(after));
-        let mark =
-            Mark::Copy { version: VERSION, cluster: cluster_of(status), prefix_hex: to_hex(prefix), after };
+        let mark = Mark::Copy {
+            version: VERSION,
+            cluster: cluster_of(status),
+            prefix_hex: hex::encode(prefix),
+            after,
+        };
         let created = writer.0.create().and_then(|mut file| writeln!(file, "# {}", json(&mark)));
         created.map_err(|error| writer.failed(&error)).map(|()| writer)
     }
@@ -214,7 +217,7 @@ impl Reader {
         };
         (cluster == own).then_some(Reader {
             path,
-            prefix: from_hex(prefix_hex.as_bytes())?,
+            prefix: hex::decode(prefix_hex).ok()?,
             after,
             input,
             at: line.len() as u64,
@@ -279,7 +282,7 @@ impl Reader {
 }
 
 fn field(text: Option<String>, hex: Option<String>) -> io::Result<Bytes> {
-    text.map(Vec::from).or_else(|| from_hex(hex?.as_bytes())).map(Bytes::from).ok_or_else(damaged)
+    text.map(Vec::from).or_else(|| hex::decode(hex?).ok()).map(Bytes::from).ok_or_else(damaged)
 }
 
 fn damaged() -> io::Error {

@@ -9,7 +9,7 @@ use diskeyval_proto::{BackupStream, Error, KeyRange, Read, Scan, View};
 
 use super::for_callers::CallerCommand;
 use super::operate::{Operate, error_reply, json, not_for_clients};
-use super::{text, to_hex};
+use super::text;
 use crate::api::lock_queue::parse_queue_key;
 use crate::disk::backup::BackupError;
 
@@ -178,7 +178,7 @@ pub(super) fn export_line(key: &[u8], value: &[u8], ttl: Option<Duration>) -> St
 fn field(name: &str, bytes: &[u8]) -> String {
     match str::from_utf8(bytes) {
         Ok(text) if !text::has_escape(text) => format!(r#""{name}":{}"#, json(&text)),
-        _ => format!(r#""{name}Hex":"{}""#, to_hex(bytes)),
+        _ => format!(r#""{name}Hex":"{}""#, hex::encode(bytes)),
     }
 }
 

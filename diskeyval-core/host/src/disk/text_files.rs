@@ -9,9 +9,34 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 /// Certificates and configurations are never larger.
 const MAX_FILE: u64 = 1 << 20;
 
+/// `>>` of PowerShell appends UTF-16 to any file.
+const MIXED: &str = "only a part of it is UTF-16: save each part as UTF-8, and join them again";
+
 /// Returns the input without its byte order mark, and in UTF-8 if that mark says UTF-16. All other bytes pass as they are.
 pub fn decoded(input: impl Read) -> impl Read {
-    DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input)
+    let input = DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input);
+    WholeCharacters { input, last: [0; 3] }
+}
+
+/// Fails at the end of an input that was cut within a character. The decoder replaces that, which would complete the last value.
+struct WholeCharacters<R> {
+    input: R,
+    last: [u8; 3],
+}
+
+impl<R: Read> Read for WholeCharacters<R> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let read = self.input.read(into)?;
+        for byte in &into[read.saturating_sub(3)..read] {
+            self.last = [self.last[1], self.last[2], *byte];
+        }
+        if read == 0 && self.last == "\u{fffd}".as_bytes() {
+            return Err(invalid(
+                "it ends in the middle of a character, as UTF-16 does that was cut or appended to: save it as UTF-8".into(),
+            ));
+        }
+        Ok(read)
+    }
 }
 
 /// Refuses the beginning of a [`decoded`] text if it is UTF-16 that had no byte order mark. Our texts begin with ASCII.
@@ -32,6 +57,9 @@ pub fn check_start_of_text(start: &[u8]) -> io::Result<()> {
 /// another encoding.
 pub fn read_text(path: &Path) -> io::Result<String> {
     let bytes = read(path)?;
+    if bytes.contains(&0) {
+        return Err(invalid(MIXED.into()));
+    }
     let text = str::from_utf8(&bytes).map_err(|error| {
         let line =
             plain_lines(&String::from_utf8_lossy(&bytes[..error.valid_up_to()])).matches('\n').count() + 1;
@@ -54,7 +82,12 @@ pub fn read_pem(path: &Path) -> io::Result<String> {
                    -out NEW.pem` both of PKCS#12 (.p12, .pfx)";
         return Err(invalid(why.to_owned()));
     }
-    Ok(plain_lines(&String::from_utf8_lossy(&bytes)))
+    let text = String::from_utf8_lossy(&bytes);
+    // These are the hyphens of a marker in the other encoding, whose certificate would pass for a comment.
+    if text.contains("-\0-\0") || text.contains("\u{2d2d}\u{2d2d}") {
+        return Err(invalid(MIXED.into()));
+    }
+    Ok(plain_lines(&text))
 }
 
 /// Names a character that web pages and word processors put in the place of one that can be typed.
@@ -139,6 +172,19 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn parts_in_different_encodings_are_refused() {
+        let plain = b"-----BEGIN X-----\n".to_vec();
+        let utf_16 = Vec::from_iter("\u{feff}-----BEGIN X-----\n".encode_utf16().flat_map(u16::to_le_bytes));
+        let refusal = |first: &[u8], second: &[u8], read: fn(&Path) -> io::Result<String>| {
+            with_file("mixed", &[first, second].concat(), read).expect_err("it is mixed").to_string()
+        };
+        assert_eq!(refusal(&plain, &utf_16, read_text), MIXED);
+        assert_eq!(refusal(&plain, &utf_16, read_pem), MIXED);
+        assert_eq!(refusal(&utf_16, &plain, read_pem), MIXED);
+        assert!(refusal(&utf_16, b"\n", read_text).contains("middle of a character"));
     }
 
     #[test]

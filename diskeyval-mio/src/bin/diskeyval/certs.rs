@@ -6,9 +6,9 @@ use diskeyval_core::identity::Identity;
 use diskeyval_mio::certs::{self, CertsError, Files, Written};
 
 use crate::args::CertsArgs;
-use crate::commands::for_shell;
 use crate::config::secret;
 use crate::exit::Failure;
+use crate::terminal::for_shell;
 
 pub(crate) fn run(args: &CertsArgs) -> Result<(), Failure> {
     let secret = secret(&args.secret_file, &None)?;
@@ -44,7 +44,7 @@ fn report(written: &Written, is_derived: bool, out: &mut impl Write) -> io::Resu
     let is_client = |files: &&Files| matches!(files.identity, Identity::Client(_));
     if let Some(files) = written.issued.iter().find(is_client) {
         let [cert, key, ca] =
-            [&files.cert, &files.key, &written.ca].map(|path| for_shell(&path.to_string_lossy(), ""));
+            [&files.cert, &files.key, &written.ca].map(|path| for_shell(&path.to_string_lossy()));
         let name = files.identity.to_string().replacen("client/", "", 1);
         writeln!(out, "start the nodes with `--allow-client {name}`, and use them:")?;
         writeln!(out, "  diskeyval client --connect HOST:PORT --cert {cert} --key {key} --ca {ca} get KEY")?;

@@ -10,7 +10,7 @@ mod watch;
 
 use std::cell::Cell;
 use std::ffi::OsString;
-use std::io::{self, BufReader, ErrorKind, IsTerminal, Read, Write};
+use std::io::{self, ErrorKind, IsTerminal, Read, Write};
 
 use diskeyval_host::command::line::Line;
 use diskeyval_host::command::{
@@ -21,7 +21,6 @@ use diskeyval_host::command::{
 use crate::exit::{Answered, Failure};
 use crate::{lines, terminal};
 pub(crate) use answer::Answer;
-pub(crate) use deletion::for_shell;
 pub(crate) use files::{is_stdout, save_stream, unreadable};
 pub(crate) use in_process::InProcess;
 pub(crate) use watch::Watch;
@@ -192,7 +191,7 @@ pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
             "there is no command: give one as arguments, or on stdin; `--help` lists them",
         ));
     }
-    let mut input = lines::decoded(BufReader::new(io::stdin())).map_err(Failure::failed)?;
+    let mut input = lines::decoded(io::stdin()).map_err(|error| files::unreadable("stdin", &error))?;
     let (mut first_failure, is_cut) = (None, Cell::new(false));
     let is_last_line_whole = || {
         is_cut.set(terminal::has_caller_left());

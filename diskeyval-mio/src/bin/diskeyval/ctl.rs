@@ -13,16 +13,17 @@ use std::io::{self, BufRead, BufReader, ErrorKind, IsTerminal, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use diskeyval_host::command::{Call, CallerCommand, Command, Piece, to_hex};
+use diskeyval_host::command::{Call, CallerCommand, Command, Piece};
 use diskeyval_host::options::variables;
 use diskeyval_host::{CONTROL_SOCKET, ControlStream, TRY_AGAIN};
 use serde_json::Value;
 
 use crate::args::CtlArgs;
-use crate::commands::{self, Answer, Source, Target, Watch, for_shell};
+use crate::commands::{self, Answer, Source, Target, Watch};
 use crate::exit::Failure;
 use crate::log;
 use crate::prompt::{self, Owner};
+use crate::terminal::for_shell;
 use backoff::Backoff;
 use liveness::Answers;
 
@@ -251,7 +252,7 @@ impl Target for Connection<'_> {
 
     fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure> {
         let answer = self
-            .exchange(format!("attached copy {}", to_hex(prefix)).as_bytes())
+            .exchange(format!("attached copy {}", hex::encode(prefix)).as_bytes())
             .map_err(|error| Failure::failed(self.lose(&error)))?;
         Ok(String::from_utf8_lossy(answer.trim_ascii_end()).into_owned())
     }
@@ -276,7 +277,7 @@ impl Target for Connection<'_> {
         let (option, path) = self.named_by;
         match env::var_os(variables::name_of(option)).is_some_and(|variable| variable == path) {
             true => String::new(),
-            false => format!("--{option} {} ", for_shell(&path.to_string_lossy(), "")),
+            false => format!("--{option} {} ", for_shell(&path.to_string_lossy())),
         }
     }
 

@@ -14,6 +14,7 @@ use crate::config::{explain, text_of};
 use crate::exit::Failure;
 use crate::session::{self, Ending, Session};
 use crate::table::table;
+use crate::terminal::for_shell;
 use crate::{log, node};
 
 /// Run a cluster of three nodes on this machine, to try it
@@ -205,14 +206,4 @@ fn welcome(nodes: &[Node], dir: &Path, is_kept: bool) -> String {
         "Three nodes are running. Ctrl-C stops them, and {end}.\n\n{table}\n\
          Type in another terminal:\n\n  {next}\n  redis-cli -p {redis} get greeting\n  {client} get greeting\n"
     )
-}
-
-/// Returns a word that a shell takes as it is.
-fn for_shell(word: &str) -> String {
-    let plain = if cfg!(windows) { r"/._-\:" } else { "/._-" };
-    match word.chars().all(|char| char.is_ascii_alphanumeric() || plain.contains(char)) {
-        true => word.to_owned(),
-        false if cfg!(windows) => format!("\"{word}\""),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    }
 }

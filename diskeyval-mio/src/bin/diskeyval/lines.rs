@@ -52,12 +52,13 @@ pub(crate) fn is_last_line_whole() -> bool {
 /// # Errors
 /// Also if that line shows a form that would be misread.
 pub(crate) fn decoded(input: impl Read + 'static) -> io::Result<Box<dyn BufRead>> {
-    let mut input = BufReader::new(WholeCharacters { input: diskeyval_host::decoded(input), last: [0; 3] });
+    let mut input = BufReader::new(diskeyval_host::decoded(input));
     let mut first = Vec::new();
     input.by_ref().take(EXAMINED).read_until(b'\n', &mut first)?;
     diskeyval_host::check_start_of_text(&first)?;
     if ends_lines_by_carriage_returns(&first) {
-        return Err(invalid(
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidData,
             "its lines end with a carriage return alone: convert them, as with `tr '\\r' '\\n'`",
         ));
     }
@@ -71,31 +72,6 @@ const EXAMINED: u64 = 8 << 10;
 fn ends_lines_by_carriage_returns(start: &[u8]) -> bool {
     let is_command = |line: &[u8]| matches!(Call::parse(line), Ok(Some(_))) || line.starts_with(b"{\"");
     !start.ends_with(b"\n") && start.split(|byte| *byte == b'\r').skip(1).any(is_command)
-}
-
-/// Fails at the end of an input that was cut within a character. The decoder replaces that, which would complete the last value.
-struct WholeCharacters<R> {
-    input: R,
-    last: [u8; 3],
-}
-
-impl<R: Read> Read for WholeCharacters<R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        let read = self.input.read(into)?;
-        for byte in &into[read.saturating_sub(3)..read] {
-            self.last = [self.last[1], self.last[2], *byte];
-        }
-        if read == 0 && self.last == "\u{fffd}".as_bytes() {
-            return Err(invalid(
-                "the input ends in the middle of a character: was UTF-16 cut, or something appended to it?",
-            ));
-        }
-        Ok(read)
-    }
-}
-
-fn invalid(why: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, why)
 }
 
 #[cfg(test)]

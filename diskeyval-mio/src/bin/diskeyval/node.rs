@@ -1,6 +1,6 @@
 //! `node`: runs one node in this process.
 
-use std::io::{self, BufReader, IsTerminal, Write};
+use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
@@ -302,7 +302,7 @@ fn listen(node: &Node, longest: usize, session: &Arc<Session>, is_ready: Receive
         if is_ready.recv_timeout(BEFORE_READY) == Err(RecvTimeoutError::Disconnected) {
             return;
         }
-        let served = lines::decoded(BufReader::new(io::stdin()))
+        let served = lines::decoded(io::stdin())
             .and_then(|mut input| lines::serve(&node, longest, &mut input, &mut io::stdout(), &session));
         match served {
             Ok(true) => drop(session.end(Ending::Quit)),

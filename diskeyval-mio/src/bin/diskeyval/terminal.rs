@@ -95,3 +95,12 @@ pub(crate) fn restore() {
     }
     crate::notices::leave_prompt();
 }
+
+/// Returns a word that a shell takes as it is.
+pub(crate) fn for_shell(word: &str) -> String {
+    if cfg!(windows) {
+        let is_plain = word.chars().all(|char| char.is_ascii_alphanumeric() || r"/._-\:".contains(char));
+        return if is_plain { word.into() } else { format!("\"{}\"", word.replace('"', "\"\"")) };
+    }
+    shlex::Quoter::new().allow_nul(true).quote(word).expect("only NUL can be refused").into()
+}

@@ -113,7 +113,7 @@ impl<'s> Caller<'s> {
             }
             return self.send_line("ok");
         }
-        if let Some(prefix) = command.strip_prefix(b"copy ").and_then(crate::command::from_hex) {
+        if let Some(prefix) = command.strip_prefix(b"copy ").and_then(|digits| hex::decode(digits).ok()) {
             return self.send_line(&crate::command::locate_copy(&node, &prefix));
         }
         let mut words = str::from_utf8(command).unwrap_or_default().split_ascii_whitespace();

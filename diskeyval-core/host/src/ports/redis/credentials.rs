@@ -168,8 +168,8 @@ fn password(text: &str) -> Result<String, String> {
     if !rest.trim().is_empty() {
         return Err("the file has several lines: the password is one".into());
     }
-    if password.ends_with(char::is_whitespace) {
-        log::warn!(target: log::REDIS, "the password for Redis clients ends with a space, which clients must send");
+    if password != password.trim() {
+        log::warn!(target: log::REDIS, "the password for Redis clients begins or ends with a space, which clients must send");
     }
     Ok(password.into())
 }

@@ -8,6 +8,7 @@ use super::{Source, Target};
 use crate::exit::Failure;
 use crate::log;
 use crate::progress::Progress;
+use crate::terminal::for_shell;
 
 pub(super) struct Deletion {
     prefix: Vec<u8>,
@@ -99,17 +100,12 @@ impl Deletion {
         }
         let Ok(undo) = Call::of("undo", &arguments) else { return };
         let line = undo.typed_line();
+        // A line with quotation marks of its own is one argument.
+        let is_plain = line.split(' ').all(|word| for_shell(word) == word);
+        let words = if is_plain { line.clone() } else { for_shell(&line) };
         log::notice(&match source == Source::Prompt && !target.is_client() {
             true => format!("to undo this: {line}"),
-            false => format!("to undo this: diskeyval ctl {}{}", target.options(), for_shell(&line, " ")),
+            false => format!("to undo this: diskeyval ctl {}{words}", target.options()),
         });
-    }
-}
-
-/// Puts a text in the quotation marks of a shell, unless it has only plain characters and these.
-pub(crate) fn for_shell(text: &str, plain: &str) -> String {
-    match text.chars().all(|char| char.is_alphanumeric() || "/:._-".contains(char) || plain.contains(char)) {
-        true => text.into(),
-        false => format!("'{}'", text.replace('\'', r"'\''")),
     }
 }

@@ -111,7 +111,8 @@ fn read_value(input: impl Read, file: &str) -> Result<Vec<u8>, Failure> {
 }
 
 pub(crate) fn unreadable(file: &str, error: &io::Error) -> Failure {
-    Failure::input(format!("cannot read {file}: {}; check the path", io_error_text(error)))
+    let remedy = if error.kind() == ErrorKind::InvalidData { "" } else { "; check the path" };
+    Failure::input(format!("cannot read {file}: {}{remedy}", io_error_text(error)))
 }
 
 pub(super) fn unwritable(file: &str, error: &io::Error) -> Failure {

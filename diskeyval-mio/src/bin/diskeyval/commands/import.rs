@@ -121,7 +121,7 @@ fn count(input: Box<dyn Read>, name: &str, flags: ImportFlags) -> Result<u64, Fa
 
 /// Reads a file in the format that its beginning shows.
 fn read(input: Box<dyn Read>, name: &str, flags: ImportFlags, sink: Sink<'_>) -> Result<(), Failure> {
-    let mut input = lines::decoded(BufReader::new(input)).map_err(|error| unreadable(name, &error))?;
+    let mut input = lines::decoded(input).map_err(|error| unreadable(name, &error))?;
     let mut start = Vec::new();
     input.by_ref().take(256).read_to_end(&mut start).map_err(|error| unreadable(name, &error))?;
     let start = start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&start);

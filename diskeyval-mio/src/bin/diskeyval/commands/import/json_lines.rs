@@ -6,7 +6,7 @@
 use std::io::BufRead;
 
 use diskeyval_host::command::line::{Line, read_line};
-use diskeyval_host::command::{ImportFlags, from_hex, text};
+use diskeyval_host::command::{ImportFlags, text};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
@@ -70,7 +70,7 @@ fn parse(line: &[u8], flags: ImportFlags) -> Result<Pair, String> {
         )),
         (None, Some(hex)) => hex
             .as_str()
-            .and_then(|hex| from_hex(hex.as_bytes()))
+            .and_then(|digits| hex::decode(digits).ok())
             .ok_or_else(|| format!("`{name}Hex` takes two hexadecimal digits for each byte")),
         (Some(_), Some(_)) => Err(format!("`{name}Hex` takes the place of `{name}`")),
         (_, None) => Err(format!("`{name}` has to be a text in quotation marks")),

@@ -5,7 +5,6 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use diskeyval_host::command::from_hex;
 use diskeyval_host::{io_error_text, redis_keys, resolve};
 use diskeyval_mio::{Address, Bytes};
 
@@ -44,12 +43,13 @@ impl Server {
     fn parse(url: &str) -> Option<Server> {
         let (login, rest) = url.rsplit_once('@').unwrap_or(("", url));
         let (host, database) = rest.split_once('/').unwrap_or((rest, ""));
+        let decoded = |text| Vec::from_iter(percent_encoding::percent_decode_str(text));
         let (user, password) = match login.split_once(':') {
-            Some((user, password)) => (user, Some(decoded(password)?)),
+            Some((user, password)) => (user, Some(decoded(password))),
             None => (login, env::var_os("REDISCLI_AUTH").map(|password| password.into_encoded_bytes())),
         };
         // As for redis-cli, a single word before the `@` is the password if there is no other.
-        let login = [decoded(user)?].into_iter().chain(password).filter(|word| !word.is_empty()).collect();
+        let login = [decoded(user)].into_iter().chain(password).filter(|word| !word.is_empty()).collect();
         let address = host.parse().or_else(|_| format!("{host}:6379").parse()).ok()?;
         Some(Server {
             address,
@@ -150,13 +150,6 @@ impl Server {
 fn keyspace(info: &str) -> impl Iterator<Item = (u64, &str)> {
     let lines = info.lines().filter_map(|line| line.strip_prefix("db")?.split_once(":keys="));
     lines.filter_map(|(number, counts)| Some((number.parse().ok()?, counts)))
-}
-
-/// Replaces each `%NN`.
-fn decoded(text: &str) -> Option<Vec<u8>> {
-    let mut parts = text.as_bytes().split(|byte| *byte == b'%');
-    let first = parts.next()?.to_vec();
-    parts.try_fold(first, |bytes, part| Some([&bytes, &from_hex(part.get(..2)?)?, &part[2..]].concat()))
 }
 
 /// A reply of Redis.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use diskeyval_host::command::{Call, ImportFlags, Retries, text, to_hex};
+use diskeyval_host::command::{Call, ImportFlags, Retries, text};
 use diskeyval_host::is_lock_key;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -227,7 +227,7 @@ pub(super) fn operation(Pair { key, value, seconds }: &Pair) -> Value {
     let mut operation =
         match plain.map(Value::from).filter(|plain| plain.to_string().len() <= 2 * value.len() + 2) {
             Some(plain) => json!({"set": text::name(key), "value": plain}),
-            None => json!({"set": text::name(key), "hex": to_hex(value)}),
+            None => json!({"set": text::name(key), "hex": hex::encode(value)}),
         };
     match *seconds {
         Some(seconds @ ..=TEN_YEARS) => operation["seconds"] = seconds.into(),
