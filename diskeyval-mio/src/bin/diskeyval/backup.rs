@@ -12,11 +12,12 @@ use diskeyval_mio::{Backup, BackupError, KeyRange, restore_named};
 use diskeyval_proto::internal::{BackupSummary, ViewExt};
 
 use crate::args::{BackupCommand, RestoreArgs};
-use crate::commands::{for_shell, save_stream};
+use crate::commands::save_stream;
 use crate::exit::Failure;
 use crate::log;
 use crate::progress::{Counter, Progress};
 use crate::table::count;
+use crate::terminal::for_shell;
 
 /// Counts the bytes of a backup that were read.
 struct Counted(Box<dyn Read>, Counter);
@@ -98,7 +99,7 @@ pub(crate) fn restore(args: RestoreArgs) -> Result<(), Failure> {
         restored.node,
         restored.cluster,
         restored.revision,
-        for_shell(&data.to_string_lossy(), "")
+        for_shell(&data.to_string_lossy())
     );
     // Stdout may be closed.
     let _ = writeln!(io::stdout(), "{text}\n{}", age(date, now, expired));

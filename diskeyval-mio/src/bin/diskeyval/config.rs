@@ -10,7 +10,7 @@ use std::{env, io};
 use diskeyval_host::options::variables::Variables;
 use diskeyval_host::options::{self, Given, Unusable};
 use diskeyval_host::{check_replaced_directory, check_switches, choose_id, is_off_in_vain, read_pem};
-use diskeyval_mio::{Config, Discovery, Secret, StartError, StorageFault};
+use diskeyval_mio::{Config, ConfigError, Discovery, Secret, StartError, StorageFault};
 use diskeyval_proto::internal::ConfigExt;
 
 use crate::args::NodeArgs;
@@ -70,7 +70,11 @@ fn combine(file: Option<&Path>, given: &[Given]) -> Result<Config, Failure> {
             _ => format!("{name}: {}", one.explain(why)),
         }));
     }
-    check_switches(given, &config).map_err(Failure::input)?;
+    check_switches(given, &config).map_err(|error| match error {
+        // It may be a flag.
+        ConfigError::BadVariable { name, why } => Failure::input(format!("{name}: {why}")),
+        error => Failure::input(error),
+    })?;
     let warnings = overridden_settings(&of_file, given, &config);
     config.warnings_mut().extend(warnings);
     if let Some(kept) = &of_file.persistence {

@@ -105,7 +105,12 @@ fn each_option_has_an_effect_and_the_same_one_in_all_ways() {
         let of_file = with_file(&text, "").expect(&text);
         assert_eq!(settings(&of_file), settings(&config), "{option:?}");
         assert_eq!(as_written(&of_file, option.name()), text);
-        if option.value().is_none() {
+        if option.name() == "bootstrap" {
+            assert!(
+                with_file(&text, "--bootstrap=false")
+                    .is_err_and(|why| why.contains("--bootstrap: it is false"))
+            );
+        } else if option.value().is_none() {
             let [warning] = &warnings(&text, &format!("--{}=false", option.name()))[..] else {
                 panic!("{option:?}")
             };
