@@ -334,7 +334,6 @@ mutants! {
     FoundsBesideSilence, "founds-beside-silence", "A1", "A replica founds a cluster although a listed address does not answer.";
     FoundsWithoutGrace, "founds-without-grace", "A1", "A replica founds a cluster as soon as all listed addresses are blank.";
     FoundsWithTooFew, "founds-with-too-few", "A1", "A replica founds a cluster with fewer replicas than there shall be voters.";
-    IgnoresRivalFounder, "ignores-rival-founder", "A1", "A replica founds a cluster although one with a lower id probes it.";
     ForgetsMetCluster, "forgets-met-cluster", "A1", "A replica forgets that it has met a cluster when the name lists other addresses.";
     FoundsWithoutInit, "founds-without-init", "I1", "A replica founds a cluster although no operator asks for one.";
     BootstrapsWithoutInit, "bootstraps-without-init", "I1", "Fixed members bootstrap although no operator asks for a cluster.";

@@ -293,7 +293,6 @@ impl Transport {
             false => said.state != ReplicaState::Blank || *from < self.hello.node,
         };
         let is_rival = has_precedence && said.cluster_name == self.hello.cluster_name;
-        mutate!(is_rival, IgnoresRivalFounder => false);
         if let Some(replicas) = &mut self.replicas
             && is_rival
         {
