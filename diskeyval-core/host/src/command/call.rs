@@ -94,7 +94,7 @@ impl Call {
         Call::new(Arguments::new(row, flags, values).ok()?, Origin::Ctl).ok()
     }
 
-    /// Returns a line that a node reads as exactly this command. Nodes of 0.1.7 know neither `--no-address` nor hexadecimal keys.
+    /// Returns a line that a node reads as exactly this command. Nodes of the release before know neither `--no-address` nor hexadecimal keys.
     pub fn line(&self) -> Vec<u8> {
         let row = self.given.row;
         if row.required_flag() == Some("--no-address") {

@@ -54,7 +54,7 @@ pub(crate) trait Target {
     /// Lets the node count a backup that is saved.
     fn note_backup(&mut self);
 
-    /// Returns how many locks and leased keys the last export has left out. A node of 0.1.7 does not tell.
+    /// Returns how many locks and leased keys the last export has left out. A node of the release before does not tell.
     fn count_spared(&mut self) -> Option<u64>;
 
     /// Returns the options by which `ctl` reaches this node, each with a space after it.
@@ -134,7 +134,7 @@ pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Resul
                 .into(),
         ));
     }
-    // A node of 0.1.7 would take the lock, and nothing could release it.
+    // A node of the release before would take the lock, and nothing could release it.
     if let Some(Command::Lock { .. }) = &call.for_node {
         return Err(reject(LOCK_NEEDS_COMMAND.to_owned().into()));
     }

@@ -72,7 +72,7 @@ fn the_input_of_a_node_is_checked_in_the_same_way() {
     assert!(node.ask("set -- k w --ttl 60").starts_with("ok "));
 }
 
-/// These are the lines of the `ctl` of 0.1.7.
+/// These are the lines of the `ctl` of the release before.
 #[test]
 fn the_control_socket_takes_what_ctl_has_checked_or_escaped() {
     let dir = Scratch::new();

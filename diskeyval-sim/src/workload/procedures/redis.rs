@@ -103,7 +103,7 @@ impl Client {
         self.book.borrow_mut().blame(rule, format!("at {}, {what}", self.place));
     }
 
-    /// Returns `None` for an error. While a member runs 0.1.0, the cluster takes no batches, and a refusal completes the round.
+    /// Returns `None` for an error. If the cluster takes no batches yet, that refusal completes the round.
     fn accept<'a>(&self, program: &'static str, reply: &'a Reply) -> Option<&'a Reply> {
         if matches!(reply, Reply::Error(why) if why.contains("takes no batches")) {
             self.book.borrow_mut().complete(program);
