@@ -31,6 +31,7 @@ pub mod text;
 mod undo;
 mod usage;
 
+pub use crate::disk::deleted::SafetyCopies;
 pub use answer::answer;
 pub(super) use answer::wait_for_start;
 pub use arguments::{Arguments, Mistake};

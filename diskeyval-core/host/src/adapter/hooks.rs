@@ -44,13 +44,16 @@ pub fn assemble<B: DiskBackend>(
     };
     let (node, limits, handshake_timeout) =
         (settings.node_id().clone(), settings.limits().clone(), settings.rpc_timeout());
-    let recorders = Recorders::open(config, &settings, &seed)?;
+    let recorders = Recorders::open(config, &settings, &seed, directory.as_ref())?;
     let turns =
         Turns::new(node.clone(), Engine::open(settings, seed), directory.is_some(), config.election_timeout);
     let turns = turns.recorded_by(recorders);
-    let link = Arc::new(
-        Link::new(NodeInfo::node(config), &limits, Some(renewal), runtime, wake).with_flight(turns.flight()),
-    );
+    let mut link =
+        Link::new(NodeInfo::node(config), &limits, Some(renewal), runtime, wake).with_flight(turns.flight());
+    if let Some(directory) = &directory {
+        link.directory = Arc::downgrade(directory.shared());
+    }
+    let link = Arc::new(link);
     let disk = directory.map(|directory| DiskThread::start(&node, backend(directory), link.inbox.waker()));
     let disk = disk.transpose().map_err(|source| StartError::io("start a thread", source))?;
     let mut connections =

@@ -37,7 +37,7 @@ use std::fmt;
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, Once, OnceLock};
+use std::sync::{Arc, Mutex, Once, OnceLock, Weak};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -70,6 +70,7 @@ pub(crate) use watchdog::Watchdog;
 pub use watcher::Watcher;
 
 use crate::clock::TimeSource;
+use crate::disk::data_directory::DataDirectory;
 use crate::driver::inbox::{Inbox, InboxMessage};
 use crate::driver::node_state::{NodeState, StopReason};
 use crate::driver::recorders::FlightHandle;
@@ -151,6 +152,8 @@ pub struct Link {
     watching_registrations: Arc<()>,
     transaction_queues: TransactionQueues,
     flight: Option<FlightHandle>,
+    /// Weak, so that a handle does not keep the volume busy after its node has ended.
+    pub(crate) directory: Weak<DataDirectory>,
     /// What stands for the operating system in a simulation.
     #[cfg(feature = "inspect")]
     simulated: Option<Mutex<crate::api::system::System>>,
@@ -219,6 +222,7 @@ impl Link {
             watching_registrations: Arc::default(),
             transaction_queues: TransactionQueues::default(),
             flight: None,
+            directory: Weak::new(),
             #[cfg(feature = "inspect")]
             simulated: None,
         }

@@ -15,18 +15,18 @@ use super::retries::Steps;
 use super::safety_copy::{self, NewPage, Pair, Writer};
 use super::{Awaited, Operate, caller_has_left, text};
 use crate::api::lock_queue::QUEUES;
-use crate::disk::deleted::Deleted;
+use crate::disk::deleted::SafetyCopies;
 use crate::log::{self, info, warn};
 
 /// Returns where a copy of the keys with a prefix would lie, or why there would be none.
-fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(Deleted, Status), String> {
+fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(SafetyCopies, Status), String> {
     if node.is_client() {
         return Err("only `diskeyval ctl` and the prompt of a node save one".into());
     }
     let (status, view) =
         node.status().and_then(|status| Ok((status, node.view()?))).map_err(|error| error.to_string())?;
     let pairs = view.pairs(&KeyRange::prefix(prefix)).map(|(key, found)| (key.to_bytes(), found.value));
-    safety_copy::find_room(&status, pairs).map(|deleted| (deleted, status))
+    safety_copy::find_room(node, &status, pairs).map(|deleted| (deleted, status))
 }
 
 /// Answers with `ok DIRECTORY` if a deletion would save a copy, and otherwise with a refusal.
@@ -95,7 +95,7 @@ impl Deletion<'_> {
 
     /// Creates the safety copy; none at a client, and at a node without a directory.
     fn begin_copy(&self, prefix: &[u8]) -> Result<Option<Writer>, Error> {
-        if self.node.is_client() || self.node.status()?.activity().directory.is_none() {
+        if self.node.safety_copies().is_none() {
             return Ok(None);
         }
         let (deleted, status) = find_room(self.node, prefix).map_err(without_copy)?;

@@ -48,6 +48,10 @@ impl<N: AsRef<Handle>> Operate for N {
         self.as_ref().id()
     }
 
+    fn safety_copies(&self) -> Option<super::SafetyCopies> {
+        self.as_ref().link().directory.upgrade().map(super::SafetyCopies::within)
+    }
+
     fn is_client(&self) -> bool {
         self.as_ref().is_client()
     }

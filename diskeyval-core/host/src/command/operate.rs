@@ -14,6 +14,7 @@ use super::response::Response;
 use super::text;
 pub use crate::api::handle::Awaited;
 use crate::api::handle::Lock;
+use crate::disk::deleted::SafetyCopies;
 use crate::net::renewal::RenewalError;
 
 /// A node or client that commands are sent to. Calls block until it has answered. Each corresponds to the method of the same name of
@@ -48,6 +49,8 @@ pub trait Operate {
     fn note_backup(&self);
     /// Returns the flight recording; `None` if the node has no flight recorder.
     fn record(&self) -> Option<FlightRecording>;
+    /// Returns `None` at a client, at a node without a directory, and after the end.
+    fn safety_copies(&self) -> Option<SafetyCopies>;
     fn peers(&self) -> Vec<Peer>;
     fn members(&self) -> Result<Vec<MemberStatus>, Error>;
     fn leader_id(&self) -> Option<NodeId>;

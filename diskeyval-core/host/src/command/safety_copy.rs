@@ -9,11 +9,11 @@ use diskeyval_proto::Status;
 use diskeyval_proto::internal::{Lifetime, StatusExt, millis};
 use serde::{Deserialize, Serialize};
 
+use super::Operate;
 use super::operate::json;
 use super::stream::export_line;
 use crate::clock::since_1970;
-use crate::disk::data_directory::DataDirectory;
-use crate::disk::deleted::{CopyFile, Deleted};
+use crate::disk::deleted::{CopyFile, SafetyCopies};
 use crate::disk::open_directory::Access;
 use crate::error::io_error_text;
 
@@ -81,21 +81,17 @@ impl NewPage<'_> {
     }
 }
 
-/// Returns where the copies of a node lie, if it has a directory.
-fn copies_of(status: &Status) -> Option<Deleted> {
-    DataDirectory::locked_at(status.activity().directory.as_ref()?.as_ref()).map(Deleted::within)
-}
-
 fn cluster_of(status: &Status) -> String {
     status.cluster_id.map(|id| id.to_string()).unwrap_or_default()
 }
 
 /// Returns the directory for a copy of these keys, or why there can be none.
 pub(super) fn find_room<'p>(
+    node: &dyn Operate,
     status: &Status,
     pairs: impl Iterator<Item = (Bytes, &'p [u8])>,
-) -> Result<Deleted, String> {
-    let deleted = copies_of(status).ok_or("this node has no directory")?;
+) -> Result<SafetyCopies, String> {
+    let deleted = node.safety_copies().ok_or("this node has no directory")?;
     let escaped = |byte: &u8| match byte {
         ..32 => 6,
         b'"' | b'\\' => 2,
@@ -122,7 +118,7 @@ pub(super) struct Writer(pub(super) CopyFile);
 
 impl Writer {
     pub(super) fn create(
-        deleted: &Deleted,
+        deleted: &SafetyCopies,
         status: &Status,
         prefix: &[u8],
         after: u64,
@@ -200,8 +196,8 @@ struct Line {
 
 impl Reader {
     /// Opens the copies of this cluster one by one, the newest first.
-    pub(super) fn all(status: &Status) -> impl Iterator<Item = Reader> {
-        let copies = copies_of(status).into_iter().flat_map(|deleted| deleted.list());
+    pub(super) fn all(node: &dyn Operate, status: &Status) -> impl Iterator<Item = Reader> {
+        let copies = node.safety_copies().into_iter().flat_map(|deleted| deleted.list());
         copies.filter_map(|copy| {
             Reader::new(copy.open(Access::Read).ok()?, copy.path().display().to_string(), &cluster_of(status))
         })

@@ -1,18 +1,13 @@
-//! The directories that this process has locked, for the parts of a node that write files beside its log.
+//! The directory of a node, for the parts that write files beside its log.
 //!
-//! Recorders and commands know only the configured path, also under an adapter of another project. They look the path up here, and
-//! not in the file system, where it may lead to another directory by now.
+//! They use this open directory, and not its path, which may lead to another directory by now.
 
-use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Mutex;
 
 use super::open_directory::OpenDirectory;
 use super::volume::VolumeGauge;
 use crate::log::{self, warn};
 use crate::sync::lock;
-
-/// The latest is the last.
-static LOCKED: Mutex<Vec<Arc<DataDirectory>>> = Mutex::new(Vec::new());
 
 /// The directory of a node. This value does not keep its lock.
 #[derive(Debug)]
@@ -33,32 +28,9 @@ pub(super) enum Location {
     Removed,
 }
 
-/// Lists a directory as locked, until this is dropped.
-#[derive(Debug)]
-pub(super) struct Listing(pub(super) Arc<DataDirectory>);
-
-impl Listing {
-    pub(super) fn new(files: OpenDirectory) -> Listing {
-        let directory = Arc::new(DataDirectory {
-            files,
-            volume: VolumeGauge::default(),
-            location: Mutex::new(Location::AtItsPath),
-        });
-        lock(&LOCKED).push(directory.clone());
-        Listing(directory)
-    }
-}
-
-impl Drop for Listing {
-    fn drop(&mut self) {
-        lock(&LOCKED).retain(|other| !Arc::ptr_eq(other, &self.0));
-    }
-}
-
 impl DataDirectory {
-    /// Returns the directory that this process has locked at an absolute path.
-    pub(crate) fn locked_at(path: &Path) -> Option<Arc<DataDirectory>> {
-        lock(&LOCKED).iter().rfind(|directory| directory.files.path() == path).cloned()
+    pub(super) fn new(files: OpenDirectory) -> DataDirectory {
+        DataDirectory { files, volume: VolumeGauge::default(), location: Mutex::new(Location::AtItsPath) }
     }
 
     /// Notes the result of a check, and warns of a new problem.

@@ -17,8 +17,9 @@ const NAME: &str = "deleted";
 const KEPT: Duration = Duration::from_secs(24 * 3600);
 const MAX_COPIES: usize = 256;
 
+/// The safety copies of a node.
 #[derive(Clone, Debug)]
-pub(crate) struct Deleted(Arc<DataDirectory>);
+pub struct SafetyCopies(Arc<DataDirectory>);
 
 /// The file of one safety copy.
 #[derive(Clone, Debug)]
@@ -51,9 +52,9 @@ impl CopyFile {
     }
 }
 
-impl Deleted {
-    pub(crate) fn within(directory: Arc<DataDirectory>) -> Deleted {
-        Deleted(directory)
+impl SafetyCopies {
+    pub(crate) fn within(directory: Arc<DataDirectory>) -> SafetyCopies {
+        SafetyCopies(directory)
     }
 
     /// Returns the path, for messages.

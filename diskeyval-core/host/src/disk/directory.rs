@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use diskeyval_proto::FileName;
 
-use super::data_directory::{DataDirectory, Listing, Location};
-use super::deleted::Deleted;
+use super::data_directory::{DataDirectory, Location};
+use super::deleted::SafetyCopies;
 use super::open_directory::{Access, OpenDirectory};
 use super::permissions::{self, cannot_use};
 use crate::error::StartError;
@@ -31,7 +31,7 @@ const RESTORING: &str = "restoring";
 /// A directory that this process has locked. Dropping this value releases it.
 #[derive(Debug)]
 pub struct Directory {
-    listing: Listing,
+    shared: Arc<DataDirectory>,
     /// These two hold their locks until they are dropped.
     _directory_lock: Option<File>,
     lock_file: File,
@@ -81,7 +81,7 @@ impl Directory {
         files.check_writable().map_err(failed)?;
         // Makes the directory entry of the lock durable, and the removal of files.
         files.sync().map_err(failed)?;
-        Ok(Directory { listing: Listing::new(files), _directory_lock, lock_file })
+        Ok(Directory { shared: Arc::new(DataDirectory::new(files)), _directory_lock, lock_file })
     }
 
     /// Restores the locks after a removal, and checks whether the path still leads to this directory. May block.
@@ -123,15 +123,15 @@ impl Directory {
     }
 
     pub(crate) fn shared(&self) -> &Arc<DataDirectory> {
-        &self.listing.0
+        &self.shared
     }
 
     pub(crate) fn files(&self) -> &OpenDirectory {
         &self.shared().files
     }
 
-    pub(crate) fn deleted(&self) -> Deleted {
-        Deleted::within(self.shared().clone())
+    pub(crate) fn deleted(&self) -> SafetyCopies {
+        SafetyCopies::within(self.shared().clone())
     }
 }
 

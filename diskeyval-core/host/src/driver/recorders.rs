@@ -15,6 +15,7 @@ use diskeyval_proto::{Config, Effect, Engine, Input, Instant, NodeId, Seed, Sett
 
 use crate::clock::{Clock, since_1970};
 use crate::disk::data_directory::DataDirectory;
+use crate::disk::directory::Directory;
 use crate::disk::open_directory::{Access, OpenDirectory};
 use crate::disk::permissions;
 use crate::driver::flight::Flight;
@@ -126,17 +127,21 @@ impl PendingRecordings {
 }
 
 impl Recorders {
-    /// Creates the recorders that a configuration asks for, and the file of a full recording. May block. Call this after
-    /// [`prepare`](crate::prepare), since flight recordings are saved only in a locked directory.
+    /// Creates the recorders that a configuration asks for, and the file of a full recording. Flight recordings are saved in
+    /// `directory`. May block.
     ///
     /// # Errors
     /// The file of the full recording cannot be created.
-    pub fn open(config: &Config, settings: &Settings, seed: &Seed) -> Result<Recorders, StartError> {
+    pub fn open(
+        config: &Config,
+        settings: &Settings,
+        seed: &Seed,
+        directory: Option<&Directory>,
+    ) -> Result<Recorders, StartError> {
         let mut recorders = Recorders::none(config.node_id.clone());
         let now = recorders.flight.clock.now();
         *lock(&recorders.flight.recorder) = FlightRecorder::new(settings, seed, now).map(Flight::new);
-        let path = config.persistence.as_ref().and_then(|kept| std::path::absolute(&kept.dir).ok());
-        recorders.directory = path.as_deref().and_then(DataDirectory::locked_at);
+        recorders.directory = directory.map(|directory| directory.shared().clone());
         if let Some(dir) = &config.record {
             let (recorder, start) = FullRecorder::new(settings, seed);
             let (file, path) = create(Path::new(dir), &config.node_id, &start).map_err(|source| {

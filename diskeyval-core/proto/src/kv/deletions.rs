@@ -103,6 +103,12 @@ impl Deletions {
         count < REMEMBERED
     }
 
+    /// Returns `true` if this node remembers every deletion after a revision.
+    pub(super) fn is_complete_since(&self, since: u64) -> bool {
+        since >= self.seen_after
+            && self.latest().nth(REMEMBERED - 1).is_none_or(|(oldest, _)| oldest <= since)
+    }
+
     /// Returns for each key how many of its deletions after a revision this node remembers.
     pub(super) fn count_since(&self, keys: &[&[u8]], since: u64) -> Vec<usize> {
         let mut counts = BTreeMap::new();

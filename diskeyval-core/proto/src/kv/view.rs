@@ -164,6 +164,11 @@ impl View {
         self.map.get(key).is_none() && self.deletions.excludes(key, revision)
     }
 
+    /// Returns `true` if no deletion after a revision has been forgotten.
+    pub(crate) fn knows_deletions_since(&self, revision: u64) -> bool {
+        self.deletions.is_complete_since(revision)
+    }
+
     /// Returns for each key how often it is known to have been deleted after a revision. Old deletions are forgotten.
     pub(crate) fn count_deletions(&self, keys: &[&[u8]], since: u64) -> Vec<usize> {
         self.deletions.count_since(keys, since)

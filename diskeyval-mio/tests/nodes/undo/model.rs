@@ -220,6 +220,7 @@ impl Operate for Observed<'_> {
 
     forward! {
         id() -> &NodeId;
+        safety_copies() -> Option<diskeyval_host::command::SafetyCopies>;
         is_client() -> bool;
         submit(command: Command) -> Result<Outcome, Error>;
         hold(name: &[u8], ttl: Duration, timeout: Duration, waits: Awaited<'_>) -> Result<Option<Lock>, Error>;

@@ -15,9 +15,6 @@ use crate::error::io_error_text;
 /// Values are written once so many bytes of them are in memory.
 const MAX_BYTES: usize = 4 << 20;
 
-/// A key that nobody deletes. A view knows that only as far back as it knows all deletions.
-const NEVER_DELETED: &[u8] = b"\0never deleted\0";
-
 /// The copy in the range whose deletion has ended first.
 struct Oldest {
     end: u64,
@@ -28,8 +25,9 @@ impl Undo<'_> {
     pub(super) fn restore_copies(&mut self) -> Result<(), Error> {
         let (status, mut seen, mut narrower) = (self.status.clone(), BTreeSet::new(), Vec::new());
         let (prefix, after, until) = (self.prefix.clone(), self.after, self.until);
+        let node = self.node;
         let copies = || {
-            Reader::all(&status)
+            Reader::all(node, &status)
                 .filter(|copy| prefix.starts_with(&copy.prefix) || copy.prefix.starts_with(&prefix))
         };
         let mut oldest = Oldest { end: u64::MAX, path: String::new() };
@@ -70,7 +68,7 @@ impl Undo<'_> {
 
     /// Refuses to go on if a key may have been set and deleted again, and the node would not know.
     fn require_later_deletions(&self, view: &View, Oldest { end, path }: &Oldest) -> Result<(), Error> {
-        if self.is_forced || view.is_absent_since(NEVER_DELETED, *end) {
+        if self.is_forced || view.knows_deletions_since(*end) {
             return Ok(());
         }
         Err(refused(format!(

@@ -128,6 +128,7 @@ impl Undo<'_> {
         }
         let copy = Writer::create(
             &safety_copy::find_room(
+                self.node,
                 &self.status,
                 pairs(plan).map(|(key, value, _)| (Bytes::copy_from_slice(key), value)),
             )?,

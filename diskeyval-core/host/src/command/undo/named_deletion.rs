@@ -34,7 +34,7 @@ impl Taken {
 impl Undo<'_> {
     /// Opens the copies that have all keys of the prefix, and begin at the revision or later; the newest first.
     fn later_copies(&self) -> impl Iterator<Item = Reader> {
-        Reader::all(&self.status)
+        Reader::all(self.node, &self.status)
             .filter(|copy| copy.after >= self.after && self.prefix.starts_with(&copy.prefix))
     }
 

@@ -89,9 +89,10 @@ fn a_halt_or_a_stop_leaves_a_flight_recording_in_a_directory_that_was_opened() {
     ] {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().to_str().expect("text");
-        let _locked = crate::disk::directory::Directory::open(path).expect("free");
+        let locked = Directory::open(path).expect("free");
         let config = Config::new("n1").expect("a name").persist(path).bootstrap();
-        let mut recorders = Recorders::open(&config, &settings(), &Seed::from_u64(1)).expect("no file");
+        let mut recorders =
+            Recorders::open(&config, &settings(), &Seed::from_u64(1), Some(&locked)).expect("no file");
         assert!(recorders.finish(&end, is_open).0.recv().is_err(), "the threads end");
         let read = |entry: io::Result<fs::DirEntry>| {
             FlightRecording::from_bytes(&fs::read(entry.ok()?.path()).ok()?).ok()
