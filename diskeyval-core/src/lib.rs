@@ -34,8 +34,8 @@ pub use diskeyval_proto::{
     Discovery, DiscoveryStatus, DiskDone, DiskError, DiskOp, Doubt, Effect, Effects, Engine, EntryId, Error,
     Event, Expect, Expiry, Explanation, Fault, FileName, Finding, Hindrance, Incarnation, Index, Input,
     Instant, IntoBytes, KeyRange, LeaseId, Limits, MAX_CLUSTER_NAME, MAX_MEMBERS, MAX_OPERATIONS, Member,
-    MemberChange, MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle, Op, OpId, OpResult, Origin, Outcome,
-    Page, Part, Peer, Persistence, Position, Read, Recovery, Redis, RedisTls, Refusal, Request, RoleName,
-    Scan, Secret, Seed, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Turn,
-    Update, Versioned, View, Watched, explain, identity, storage,
+    MemberChange, MemberRole, MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle, Op, OpId, OpResult,
+    Origin, Outcome, Page, Peer, Persistence, Position, RaftRole, Read, Recovery, Redis, RedisTls, Refusal,
+    Request, Scan, Secret, Seed, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls,
+    TlsFiles, Turn, Update, Versioned, View, Watched, explain, identity, storage,
 };

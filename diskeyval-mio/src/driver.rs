@@ -12,7 +12,7 @@ use std::time::Duration;
 use diskeyval_core::Fault;
 use diskeyval_core::host::StopReason;
 use diskeyval_core::host::adapter::Driver;
-use diskeyval_host::Link;
+use diskeyval_host::NodeShared;
 use diskeyval_host::adapter::hooks::abandon;
 use diskeyval_host::log_guarded;
 use mio::Waker;
@@ -24,7 +24,7 @@ use crate::threads::Loans;
 
 /// What the driver's thread shares with all handles.
 pub(crate) struct Shared {
-    pub(crate) link: Arc<Link>,
+    pub(crate) node: Arc<NodeShared>,
     pub(crate) hub: Arc<Hub>,
     pub(crate) loans: Loans,
 }
@@ -72,7 +72,7 @@ impl Driving {
         // The caller has work first, and the engine has none.
         #[cfg(target_os = "linux")]
         if span != Some(Duration::ZERO) && self.net.woke_for_other_poll() {
-            self.shared.0.link.inbox.end_wait();
+            self.shared.0.node.inbox.end_wait();
             return None;
         }
         self.driver.turn(&mut self.net)

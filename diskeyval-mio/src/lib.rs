@@ -81,9 +81,9 @@ pub use diskeyval_core::{
     Address, Backup, BackupStream, BadBackup, BadPosition, Batch, BatchResult, Cause, CertificateStatus,
     Certificates, Change, ClientAccess, ClientConfig, CloseReason, Command, Config, ConfigError, Damage,
     DialError, Discovery, DiscoveryStatus, Doubt, Error, Event, Expect, Expiry, Explanation, Fault, FileName,
-    Finding, Hindrance, IntoBytes, KeyRange, LeaseId, Limits, Member, MemberChange, MemberStatus,
-    MemoryUsage, Metrics, NodeId, Obstacle, Op, OpResult, Outcome, Page, Part, Peer, Persistence, Position,
-    Read, Recovery, Redis, RedisTls, Refusal, RoleName, Scan, Secret, Standing, Status, StorageFault, Term,
+    Finding, Hindrance, IntoBytes, KeyRange, LeaseId, Limits, Member, MemberChange, MemberRole, MemberStatus,
+    MemoryUsage, Metrics, NodeId, Obstacle, Op, OpResult, Outcome, Page, Peer, Persistence, Position,
+    RaftRole, Read, Recovery, Redis, RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, Term,
     Tls, TlsFiles, Update, Versioned, View, explain, storage,
 };
 pub use diskeyval_host::{

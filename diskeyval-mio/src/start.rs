@@ -111,7 +111,7 @@ fn with_threads<K>(
 ) -> Result<(Store<K>, Driving), StartError> {
     let hub = Arc::new(Hub::new(limits));
     let shared =
-        Arc::new(Shared { link: started.handle.link().clone(), hub: hub.clone(), loans: Loans::default() });
+        Arc::new(Shared { node: started.handle.shared().clone(), hub: hub.clone(), loans: Loans::default() });
     deliver_through(&mut started.driver, move |events, answer| hub.publish(events, answer));
     serve_ports(&started, wait_of_port(shared.clone()))?;
     let Started { handle, driver, ports, .. } = started;

@@ -287,7 +287,7 @@ impl Drop for Inner {
     fn drop(&mut self) {
         drop(self.take_threads());
         // The threads run until the node has stopped; nobody waits for them.
-        Handle::new(self.shared.link.clone(), Duration::ZERO).abandon();
+        Handle::new(self.shared.node.clone(), Duration::ZERO).abandon();
     }
 }
 

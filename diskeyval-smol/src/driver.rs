@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use diskeyval_core::Fault;
 use diskeyval_core::host::{StopReason, adapter, within};
-use diskeyval_host::Link;
+use diskeyval_host::NodeShared;
 use futures_lite::FutureExt;
 use futures_lite::future::{poll_once, yield_now};
 use smol::channel::Receiver;
@@ -62,7 +62,7 @@ impl fmt::Debug for Driver {
 
 /// What the driver shares with all handles.
 pub(crate) struct Shared {
-    pub(crate) link: Arc<Link>,
+    pub(crate) node: Arc<NodeShared>,
     /// No message arrives: the channel is closed when the directory is free.
     pub(crate) directory: Option<Receiver<Infallible>>,
 }
@@ -70,7 +70,7 @@ pub(crate) struct Shared {
 impl Shared {
     /// Waits until the node has ended. If its driver was dropped, a disk operation under way is finished first.
     pub(crate) async fn ended(&self) {
-        let end = self.link.published.wait(|news| news.end.clone()).await;
+        let end = self.node.published.wait(|news| news.end.clone()).await;
         if let (StopReason::Crashed | StopReason::Halted(Fault::Crashed { .. }), Some(directory)) =
             (end, &self.directory)
         {

@@ -66,7 +66,7 @@ impl<T> fmt::Debug for Pending<T> {
 #[cfg(test)]
 mod tests {
     use diskeyval_core::{Answer, Limits, NodeId};
-    use diskeyval_host::{Handle, Link, NodeInfo, Promise};
+    use diskeyval_host::{Handle, NodeInfo, NodeShared, Promise};
     use futures_lite::future::{block_on, poll_once};
 
     use super::*;
@@ -78,8 +78,8 @@ mod tests {
         let (promise, pending) =
             Promise::new(|answer| if let Answer::Snapshot(result) = answer { Some(result) } else { None });
         let about = NodeInfo::client(NodeId::new("web").expect("a good name"));
-        let link = Link::new(about, &Limits::default(), None, Timers, || ());
-        let mut pending = Pending::new(pending, &Node::from(Handle::new(link.into(), Duration::ZERO)));
+        let node = NodeShared::new(about, &Limits::default(), None, Timers, || ());
+        let mut pending = Pending::new(pending, &Node::from(Handle::new(node.into(), Duration::ZERO)));
         block_on(async {
             assert_eq!(pending.wait_timeout(Duration::ZERO).await, None);
             assert_eq!(

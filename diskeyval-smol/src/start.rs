@@ -108,7 +108,7 @@ fn with_sockets<K>(
         .map_or(Ok((Ipv4Addr::UNSPECIFIED, 0).into()), TcpListener::local_addr)
         .map_err(no_sockets)?;
     let net = Net::new(listener, waker.clone()).map_err(no_sockets)?;
-    let shared = Shared { link: handle.link().clone(), directory };
+    let shared = Shared { node: handle.shared().clone(), directory };
     let parts = Parts { net, waker, timer: DriverTimer::default(), driver };
     Ok((Store::of(handle, Inner { shared, local_addr, ports, is_own: true }), Driver::of(parts.run())))
 }

@@ -295,7 +295,7 @@ impl Drop for Inner {
     fn drop(&mut self) {
         // The driver runs until the node has stopped; nobody waits for it.
         if self.is_own {
-            Handle::new(self.shared.link.clone(), Duration::ZERO).abandon();
+            Handle::new(self.shared.node.clone(), Duration::ZERO).abandon();
         }
     }
 }
@@ -303,7 +303,7 @@ impl Drop for Inner {
 /// Makes a node of one that something else drives, such as `diskeyval_sim::test`. Dropping it does not stop that node.
 impl From<Handle> for Node {
     fn from(handle: Handle) -> Node {
-        let shared = Shared { link: handle.link().clone(), directory: None };
+        let shared = Shared { node: handle.shared().clone(), directory: None };
         let local_addr = SocketAddr::from(([0, 0, 0, 0], 0));
         Store::of(handle, Inner { shared, local_addr, ports: Ports::default(), is_own: false })
     }

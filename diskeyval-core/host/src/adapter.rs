@@ -12,7 +12,7 @@ use diskeyval_proto::{ClientConfig, ClientEngine, Config, Limits};
 
 pub use self::driver::Driver;
 pub use self::ports::Ports;
-use crate::api::handle::{Handle, Link, NodeInfo, Runtime};
+use crate::api::handle::{Handle, NodeInfo, NodeShared, Runtime};
 use crate::disk::files::Files;
 use crate::driver::start::{PreparedClient, prepare_client};
 use crate::driver::turns::Turns;
@@ -66,9 +66,10 @@ pub fn start_client(
     let PreparedClient { settings, policy, renewal, seed } = prepare_client(config)?;
     let (name, limits) = (settings.name().clone(), Limits::default());
     let turns = Turns::new(name.clone(), ClientEngine::open(settings, seed), false, Duration::ZERO);
-    let link = Arc::new(Link::new(NodeInfo::client(name.clone()), &limits, Some(renewal), runtime, wake));
+    let shared =
+        Arc::new(NodeShared::new(NodeInfo::client(name.clone()), &limits, Some(renewal), runtime, wake));
     let connections =
-        Connections::new(name, true, policy, CLIENT_HANDSHAKE_TIMEOUT, &limits, link.inbox.waker());
-    let driver = Driver::new(link.clone(), turns, connections, None)?;
-    Ok(Started { handle: Handle::new(link, config.timeout), driver, ports: Ports::default() })
+        Connections::new(name, true, policy, CLIENT_HANDSHAKE_TIMEOUT, &limits, shared.inbox.waker());
+    let driver = Driver::new(shared.clone(), turns, connections, None)?;
+    Ok(Started { handle: Handle::new(shared, config.timeout), driver, ports: Ports::default() })
 }

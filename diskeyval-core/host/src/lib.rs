@@ -22,8 +22,8 @@ mod takeover;
 mod troubles;
 
 pub use api::handle::{
-    Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Link, Lock, Mirror, MirrorView,
-    NodeInfo, Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription,
+    Blocking, Campaign, Fence, Handle, Holder, HolderWatcher, Lease, Lock, Mirror, MirrorView, NodeInfo,
+    NodeShared, Pending, Promise, Published, ReadAnswer, Runtime, Sleep, Subscribers, Subscription,
     Transaction, Watcher, shut_down, wait, within, without_waiting,
 };
 pub use api::lock_queue::{LockPlace, QueuePosition};

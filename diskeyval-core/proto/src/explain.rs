@@ -17,7 +17,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::small::{SmallMap, SmallSort};
-use crate::types::{Index, NodeId, RoleName, Standing, Status, Term};
+use crate::types::{Index, NodeId, RaftRole, Standing, Status, Term};
 pub use finding::Finding;
 use scene::{Scene, Share, has_links, takes_part};
 
@@ -121,7 +121,7 @@ fn find_leader<'s>(scene: &Scene<'s>, findings: &mut Vec<Finding>) -> Option<(&'
 }
 
 fn leads(view: &Status) -> bool {
-    view.role == RoleName::Leader && takes_part(view)
+    view.role == RaftRole::Leader && takes_part(view)
 }
 
 /// Reports different states after the same entry.
@@ -238,7 +238,7 @@ fn former(scene: &Scene<'_>, now: Option<(&NodeId, Term)>, latest: Term, finding
 
 /// Reports candidates and pre-candidates.
 fn stand(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
-    for asks in [RoleName::PreCandidate, RoleName::Candidate] {
+    for asks in [RaftRole::PreCandidate, RaftRole::Candidate] {
         let mut terms: SmallMap<Term, Vec<NodeId>> = SmallMap::new();
         for view in scene.views.iter().filter(|view| takes_part(view) && view.role == asks) {
             terms.entry(view.term).or_default().push(view.node_id.clone());

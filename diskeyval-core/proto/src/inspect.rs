@@ -19,14 +19,14 @@ use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::transport::{Frame, FrameDecoder, Service};
 use crate::types::{
     Batch, ClusterId, Command, Content, Entry, EntryId, Incarnation, Index, LeaseId, MAX_FRAME, NodeId,
-    Payload, RoleName, Seat, Term, Write,
+    Payload, RaftRole, Seat, Term, Write,
 };
 
 /// The consensus state of a node. It is cheap to get after every turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Vitals {
     /// The role.
-    pub role: RoleName,
+    pub role: RaftRole,
     /// The current term.
     pub term: Term,
     /// The last entry of the log.

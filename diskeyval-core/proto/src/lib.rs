@@ -65,7 +65,8 @@ pub use types::{
     ClientConfig, ClientSettings, CloseReason, ClusterId, Command, Config, ConfigError, ConnId, Damage,
     Deadline, DialError, DialId, Discovery, DiscoveryStatus, Doubt, EntryId, Error, Expect, Expiry, Fault,
     FileName, Hindrance, Incarnation, Index, Instant, IntoBytes, KeyRange, LeaseId, Limits, MAX_CLUSTER_NAME,
-    MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberStatus, MemoryUsage, Metrics, NodeId, Obstacle,
-    Op, OpId, OpResult, Outcome, Part, Peer, Persistence, Position, Redis, RedisTls, Refusal, RoleName,
-    Secret, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Update, Versioned,
+    MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberRole, MemberStatus, MemoryUsage, Metrics,
+    NodeId, Obstacle, Op, OpId, OpResult, Outcome, Peer, Persistence, Position, RaftRole, Redis, RedisTls,
+    Refusal, Secret, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Update,
+    Versioned,
 };

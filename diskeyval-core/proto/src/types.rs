@@ -76,7 +76,8 @@ pub(crate) use revisions::{Succession, is_successor};
 pub use roster::Hosts;
 pub(crate) use roster::{Description, Roster};
 pub use status::{
-    CertificateStatus, Certificates, DiscoveryStatus, MemberStatus, Metrics, Part, RoleName, Standing, Status,
+    CertificateStatus, Certificates, DiscoveryStatus, MemberRole, MemberStatus, Metrics, RaftRole, Standing,
+    Status,
 };
 #[cfg(any(test, feature = "record"))]
 pub(crate) use stored_status::StoredRole;

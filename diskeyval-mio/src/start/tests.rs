@@ -3,7 +3,7 @@
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
-use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, Read, RoleName, Standing, StorageFault};
+use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName, RaftRole, Read, Standing, StorageFault};
 use diskeyval_host::dev_cluster;
 use tempfile::TempDir;
 
@@ -138,7 +138,7 @@ fn a_follower_whose_disk_stalls_holds_up_nobody() {
         // Longer than an election timeout.
         while is_undisturbed && (writes < 20 || begin.elapsed() < Duration::from_secs(2)) {
             is_undisturbed = three.nodes[leader].set("k", "after").is_ok()
-                && three.nodes[follower].status().expect("it answers").role == RoleName::Follower
+                && three.nodes[follower].status().expect("it answers").role == RaftRole::Follower
                 && term_at(leader) == term;
             writes += 1;
         }

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use diskeyval_mio::{Client, ClientConfig, Config, Node, Part, Read, Redis, Standing, StartError};
+use diskeyval_mio::{Client, ClientConfig, Config, MemberRole, Node, Read, Redis, Standing, StartError};
 
 use crate::common::{PATIENCE, Scratch, ports, run, text, until};
 
@@ -38,7 +38,7 @@ fn voters(node: &Node) -> Vec<String> {
     let members = node.status().expect("it runs").members;
     members
         .iter()
-        .filter(|member| member.part == Part::Voter)
+        .filter(|member| member.part == MemberRole::Voter)
         .map(|member| member.node_id.to_string())
         .collect()
 }

@@ -28,7 +28,7 @@ fn start<const N: usize>(configs: [Config; N]) -> [diskeyval_mio::Node; N] {
 fn of_client(config: &Config) -> ClientConfig {
     let mut of_client = ClientConfig::new("app").expect("a name");
     of_client.nodes.clone_from(&config.discovery.as_ref().expect("it has one").names);
-    of_client.tls_from.clone_from(&config.tls_from);
+    of_client.secret.clone_from(&config.secret);
     of_client.timeout(PATIENCE)
 }
 

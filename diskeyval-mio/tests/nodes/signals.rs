@@ -221,7 +221,7 @@ fn the_lock_of_a_remote_client_outlives_its_process() {
     let program = |config: Config| {
         let mut of_client = ClientConfig::new("app").expect("a name");
         of_client.nodes.clone_from(&config.discovery.as_ref().expect("it has one").names);
-        of_client.tls_from.clone_from(&config.tls_from);
+        of_client.secret.clone_from(&config.secret);
         let _running = blocking(config);
         let client = Client::connect(of_client).expect("it starts");
         let _signals = client.end_on_signals().expect("handlers");

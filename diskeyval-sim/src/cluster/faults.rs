@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Engine, Request, RoleName};
+use diskeyval_core::{Engine, RaftRole, Request};
 use diskeyval_host::Driven;
 use diskeyval_host::simulation::{Context, Driver};
 
@@ -56,7 +56,7 @@ impl World<'_> {
             Target::Candidate => {
                 let stands = |node: &usize| {
                     let role = self.vitals(*node).map(|vitals| vitals.role);
-                    matches!(role, Some(RoleName::PreCandidate | RoleName::Candidate))
+                    matches!(role, Some(RaftRole::PreCandidate | RaftRole::Candidate))
                 };
                 let candidate = places.iter().copied().find(stands);
                 candidate.or_else(|| self.leader().map(|(node, _)| node)).unwrap_or(fallback)
@@ -431,7 +431,7 @@ impl World<'_> {
         this.handover.leaves |= leaves;
         this.stopping = true;
         let context = this.driver.as_ref().filter(|driver| !driver.has_ended()).map(Driver::context);
-        let runs_on = |it: &&Context| it.system().runs_tasks && !it.handle().link().inbox.is_stopping();
+        let runs_on = |it: &&Context| it.system().runs_tasks && !it.handle().shared().inbox.is_stopping();
         let Some(context) = context.filter(runs_on).filter(|_| !self.program_has_ended) else {
             return self.send_stop(node, request, lasting);
         };

@@ -74,7 +74,7 @@ impl World<'_> {
         let (about, limits) = (this.about.0.clone(), this.settings.limits());
         let driver = Driver::new(engine, about, limits, self.setting.election_timeout, BUDGET);
         if self.guests.program().listens() {
-            driver.context().handle().link().inbox.listen(true);
+            driver.context().handle().shared().inbox.listen(true);
         }
         this.driver = Some(driver);
         this.last = None;

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Engine, NodeId, Request, RoleName, Standing, Term, Ticket};
+use diskeyval_core::{Answer, Engine, NodeId, RaftRole, Request, Standing, Term, Ticket};
 use diskeyval_host::simulation::Driver;
 use diskeyval_proto::inspect::Vitals;
 
@@ -14,7 +14,7 @@ impl World<'_> {
     pub(crate) fn leader(&self) -> Option<(usize, Term)> {
         let leads = |(node, this): (usize, &Node)| {
             let vitals = this.engine()?.vitals();
-            (vitals.role == RoleName::Leader && !self.has_own_cluster(node) && self.is_ours(node))
+            (vitals.role == RaftRole::Leader && !self.has_own_cluster(node) && self.is_ours(node))
                 .then_some((node, vitals.term))
         };
         self.nodes.iter().enumerate().filter_map(leads).max_by_key(|(_, term)| *term)

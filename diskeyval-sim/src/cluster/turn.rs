@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{DiskOp, Effect, Event, Fault, OpId, RoleName};
+use diskeyval_core::{DiskOp, Effect, Event, Fault, OpId, RaftRole};
 use diskeyval_host::StopReason;
 use diskeyval_host::simulation::Output;
 use diskeyval_proto::Record;
@@ -38,9 +38,9 @@ impl World<'_> {
         let this = &mut self.nodes[node];
         let mut work = Work::begin(this.engine(), &this.inbox);
         let mut scratch = self.scratch.take().unwrap_or_default();
-        let role = this.last.map_or(RoleName::Follower, |vitals| vitals.role);
+        let role = this.last.map_or(RaftRole::Follower, |vitals| vitals.role);
         let with_byzantine_peers =
-            this.last.filter(|_| role == RoleName::Leader && !self.byzantine_peers.is_empty());
+            this.last.filter(|_| role == RaftRole::Leader && !self.byzantine_peers.is_empty());
         let before =
             with_byzantine_peers.and_then(|vitals| Some((vitals, this.engine()?.metrics().quorum_lost)));
         let clock = this.clock.look(self.now);
@@ -189,7 +189,7 @@ impl World<'_> {
         }
     }
 
-    fn watch(&mut self, node: usize, role: RoleName, scratch: &Scratch, halted: Option<&Fault>) {
+    fn watch(&mut self, node: usize, role: RaftRole, scratch: &Scratch, halted: Option<&Fault>) {
         let this = &mut self.nodes[node];
         let Some(engine) = this.engine() else { return };
         let vitals = engine.vitals();
@@ -226,7 +226,7 @@ impl World<'_> {
         };
         let checked = ask_checkers(&mut self.guests, |checker| checker.turn(&turn));
         let members = this.members.as_ref().filter(|_| !this.forces_new_cluster);
-        let conduct = self.conduct.turn(&turn, role == RoleName::Leader, &self.names, members);
+        let conduct = self.conduct.turn(&turn, role == RaftRole::Leader, &self.names, members);
         let is_watched = before != Some(vitals) && self.variants.init().is_some();
         let needs_permission = self.variants.discovery.is_some() || !self.setting.memory;
         let start = if is_watched { self.conduct.inits.turn(&turn, needs_permission) } else { Ok(()) };

@@ -23,7 +23,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::{
-    Answer, Engine, EntryId, Error, Event, Fault, Limits, NodeId, Read, Request, RoleName, Ticket, Versioned,
+    Answer, Engine, EntryId, Error, Event, Fault, Limits, NodeId, RaftRole, Read, Request, Ticket, Versioned,
 };
 use diskeyval_proto::Record;
 use diskeyval_proto::inspect::Claim;
@@ -251,14 +251,14 @@ impl Invariants {
         for (to, word) in turn.words {
             facts.says(turn.node, *to, &word.claim(), findings);
         }
-        if turn.vitals.role == RoleName::Leader {
+        if turn.vitals.role == RaftRole::Leader {
             for (nth, belief) in turn.engine.beliefs().enumerate() {
                 facts.check_match_index(turn.node, nth, &belief, turn.events, findings);
                 caps.check_window(turn.node, &belief, findings);
             }
             let told = turn.engine.beliefs().map(|belief| (belief.incarnation, belief.matched.0));
             facts.remember(turn.node, told);
-        } else if before.role == RoleName::Leader {
+        } else if before.role == RaftRole::Leader {
             facts.remember(turn.node, core::iter::empty());
         }
         if turn.vitals.applied != before.applied {

@@ -20,7 +20,7 @@ mod votes;
 use core::time::Duration;
 
 use diskeyval_core::host::Handle;
-use diskeyval_core::{Engine, NodeId, Part, Request, Status};
+use diskeyval_core::{Engine, MemberRole, NodeId, Request, Status};
 use diskeyval_host::simulation;
 use diskeyval_proto::internal::SmallSet;
 
@@ -91,7 +91,7 @@ pub(super) fn run(world: &mut World<'_>, discovery: Discovery) -> Result<(), Vio
     }
 }
 
-fn members(status: &Status, is_wanted: impl Fn(Part) -> bool) -> SmallSet<&NodeId> {
+fn members(status: &Status, is_wanted: impl Fn(MemberRole) -> bool) -> SmallSet<&NodeId> {
     status.members.iter().filter(|member| is_wanted(member.part)).map(|member| &member.node_id).collect()
 }
 
@@ -185,7 +185,7 @@ impl Platform<'_, '_> {
     }
 
     /// Returns the running replicas of the first environment that its leader has in a role.
-    fn in_role(&self, role: Part) -> Vec<usize> {
+    fn in_role(&self, role: MemberRole) -> Vec<usize> {
         let Some(status) = self.status_of_leader(0) else { return Vec::new() };
         let ids = members(&status, |part| part == role);
         self.world.running(0).into_iter().filter(|replica| ids.contains(&self.id_of(*replica))).collect()
@@ -298,13 +298,13 @@ impl Platform<'_, '_> {
     /// Returns the members if they are the running replicas, as many as fit, and as many of them vote as can.
     fn mended_members(&self, environment: usize) -> Option<Vec<usize>> {
         let (status, running) = (self.status_of_leader(environment)?, self.world.running(environment));
-        let all = members(&status, |part| part != Part::Stranger);
+        let all = members(&status, |part| part != MemberRole::Stranger);
         let inside: Vec<usize> =
             running.iter().copied().filter(|replica| all.contains(&self.id_of(*replica))).collect();
         // A running voter keeps its vote when `voters` is lowered.
         let wanted = self.world.fleet.voters;
         let voters = running.len().min(wanted)..=wanted.max(self.former_voters);
-        let count = members(&status, |part| part == Part::Voter).len();
+        let count = members(&status, |part| part == MemberRole::Voter).len();
         let is_mended = all.len() >= running.len().min(count + MAX_MEMBERS - VOTERS)
             && inside.len() == all.len()
             && voters.contains(&count);

@@ -23,7 +23,7 @@ use core::time::Duration;
 
 use diskeyval_checker::history::History;
 use diskeyval_core::{
-    Answer, Command, Engine, Explanation, NodeId, Outcome, Read, Request, RoleName, explain,
+    Answer, Command, Engine, Explanation, NodeId, Outcome, RaftRole, Read, Request, explain,
 };
 
 use crate::cluster::{DRIFT, State, Watchers, World, limits_of, node_id};
@@ -258,7 +258,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
         bounds.leader,
         "a node that forced a new cluster does not become its leader",
         |world| {
-            alone.iter().all(|node| world.vitals(*node).is_some_and(|vitals| vitals.role == RoleName::Leader))
+            alone.iter().all(|node| world.vitals(*node).is_some_and(|vitals| vitals.role == RaftRole::Leader))
         },
     )?;
     go_on(world, &alone, &bounds)?;

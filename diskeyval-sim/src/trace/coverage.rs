@@ -10,7 +10,7 @@ use crate::schedule::faults::Fault;
 use crate::schedule::plan::Rest;
 use crate::schedule::plan::extra::ExtraFault;
 
-/// The roles of a node, in the order of [`RoleName`](diskeyval_core::RoleName).
+/// The roles of a node, in the order of [`RaftRole`](diskeyval_core::RaftRole).
 const ROLES: [&str; 4] = ["follower", "pre-candidate", "candidate", "leader"];
 
 /// Counts of everything that should happen at some time.
@@ -231,7 +231,7 @@ impl Coverage {
         self.words[kind][role] += 1;
     }
 
-    pub(crate) fn count_role(&mut self, from: diskeyval_core::RoleName, to: diskeyval_core::RoleName) {
+    pub(crate) fn count_role(&mut self, from: diskeyval_core::RaftRole, to: diskeyval_core::RaftRole) {
         self.roles[from as usize][to as usize] += 1;
     }
 

@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use diskeyval_core::{RoleName, Term};
+use diskeyval_core::{RaftRole, Term};
 
 use crate::trace::time::Time;
 
@@ -36,7 +36,7 @@ pub enum What {
     /// Any other fault: slow connections, slow disks, clocks that jump, Byzantine peers.
     Disturb { nodes: Vec<usize>, text: String },
     /// A node changes its role or its term.
-    Role { node: usize, role: RoleName, term: Term },
+    Role { node: usize, role: RaftRole, term: Term },
     /// A node sends a message to another. `word` is the number of the message in the run.
     Send { word: u64, from: usize, to: usize, kind: &'static str, routine: bool, text: String },
     /// A message has arrived.

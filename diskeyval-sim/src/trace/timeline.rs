@@ -15,7 +15,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use diskeyval_core::record::{FlightRecording, Note, Requests};
-use diskeyval_core::{Explanation, NodeId, RoleName, Status, Term, explain};
+use diskeyval_core::{Explanation, NodeId, RaftRole, Status, Term, explain};
 use diskeyval_proto::internal::SmallSort;
 
 pub use incidents::{Cause, Incident};
@@ -157,7 +157,7 @@ fn elections(joined: &Joined, incidents: &[Incident]) -> Vec<Election> {
         for (at, note) in &run.notes {
             let Note::Role { role, term, leader } = note else { continue };
             if let Some(leader) =
-                leader.as_ref().or((*role == RoleName::Leader).then(|| &joined.names[run.node]))
+                leader.as_ref().or((*role == RaftRole::Leader).then(|| &joined.names[run.node]))
             {
                 first.entry((*term, leader)).and_modify(|first| *first = (*at).min(*first)).or_insert(*at);
             }

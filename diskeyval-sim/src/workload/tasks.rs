@@ -154,12 +154,13 @@ impl Processes {
 
     /// Drops all processes, after their nodes. Returns one that had a task whose waker something outside the simulation still holds.
     pub(crate) fn end_all(&mut self) -> Option<Place> {
-        let links: Vec<_> = self.all.values().map(|process| Arc::downgrade(process.handle.link())).collect();
+        let nodes: Vec<_> =
+            self.all.values().map(|process| Arc::downgrade(process.handle.shared())).collect();
         let remains: Vec<_> =
             self.all.iter().map(|(place, process)| (*place, process.watch_wakers())).collect();
         self.all.clear();
         // A test may keep a node, whose timers then hold wakers, too.
-        let are_nodes_gone = links.iter().all(|link| link.strong_count() == 0);
+        let are_nodes_gone = nodes.iter().all(|node| node.strong_count() == 0);
         remains.into_iter().find(|(_, is_held)| are_nodes_gone && is_held()).map(|(place, _)| place)
     }
 

@@ -8,7 +8,7 @@ use core::time::Duration;
 use std::fs;
 use std::path::PathBuf;
 
-use diskeyval_core::RoleName;
+use diskeyval_core::RaftRole;
 use diskeyval_sim::faults::Fault;
 use diskeyval_sim::internal::notes::{Note, What};
 use diskeyval_sim::observe::Time;
@@ -64,7 +64,7 @@ fn is_seated(notes: &[Note], which: usize) -> Option<Time> {
 /// Returns when a node first led in a term above `above`, and that term.
 fn leads(notes: &[Note], above: u64) -> Option<(Time, u64)> {
     notes.iter().find_map(|note| match note.what {
-        What::Role { role: RoleName::Leader, term, .. } if term.0 > above => Some((note.at, term.0)),
+        What::Role { role: RaftRole::Leader, term, .. } if term.0 > above => Some((note.at, term.0)),
         _ => None,
     })
 }
@@ -208,7 +208,7 @@ fn a_new_cluster_can_be_forced_from_a_running_node_and_from_a_directory() {
     ] {
         let (ran, notes) = replay(name);
         comes_to(name, &ran, &[wanted]);
-        let alone = |what: &What| matches!(what, What::Role { node: 2, role: RoleName::Leader, .. });
+        let alone = |what: &What| matches!(what, What::Role { node: 2, role: RaftRole::Leader, .. });
         assert!(first(&notes, alone).is_some(), "{name}: it leads itself");
     }
 }
@@ -254,7 +254,7 @@ fn a_restarted_node_is_admitted_although_its_first_incarnation_never_was() {
 fn no_leader_is_elected_while_votes_wait_for_disks() {
     let (_, notes) = replay("stalled-disk-at-an-election.schedule");
     let stands =
-        |what: &What| matches!(what, What::Role { role: RoleName::Candidate, term, .. } if term.0 == 2);
+        |what: &What| matches!(what, What::Role { role: RaftRole::Candidate, term, .. } if term.0 == 2);
     let stood = first(&notes, stands).expect("somebody stands for election");
     let (led, _) = leads(&notes, 1).expect("another leader");
     assert!(at(3_100) < stood && stood < at(4_000), "{stood}");

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use diskeyval_core::RoleName;
+use diskeyval_core::RaftRole;
 use diskeyval_core::Term;
 use diskeyval_sim::draw::Wishes;
 use diskeyval_sim::faults::Fault;
@@ -122,7 +122,7 @@ fn untrusted_text_is_shown_as_text() {
     let evil = "</script><script>document.body.dataset.evil='1'</script> {{script}} <!-- \" ' \u{2028} \u{202e} \0 \\ ";
     let notes: Vec<Note> = [
         What::Start { node: 0, life: 1 },
-        What::Role { node: 0, role: RoleName::Leader, term: Term(1) },
+        What::Role { node: 0, role: RaftRole::Leader, term: Term(1) },
         What::Phase { text: evil.into() },
         What::Disturb { nodes: vec![0, 1], text: evil.into() },
         What::Send { word: 1, from: 0, to: 1, kind: "later-kind", routine: false, text: evil.into() },

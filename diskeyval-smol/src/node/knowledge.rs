@@ -44,7 +44,7 @@ impl Node {
     /// store a lock in a key (example `lock` of `diskeyval-mio`).
     #[doc(alias = "isLeader")]
     pub fn is_leader(&self) -> bool {
-        self.handle.link().published.read(|news| news.is_leader)
+        self.handle.shared().published.read(|news| news.is_leader)
     }
 
     /// Returns the id of the leader, or `None` if this node knows none. Does not wait.
@@ -63,7 +63,7 @@ impl Node {
 
     /// Returns why the node halted by itself, or `None` if it did not. Does not wait.
     pub fn fault(&self) -> Option<Fault> {
-        self.handle.link().published.read(NodeState::fault)
+        self.handle.shared().published.read(NodeState::fault)
     }
 
     /// Waits until this node has read its directory. [`start`](Node::start) does this by itself; call it after

@@ -13,7 +13,7 @@ use diskeyval_proto::{
     Instant, Metrics, NodeId, OpId,
 };
 
-use crate::api::handle::{Link, Promise, Watchdog, note_driver_thread};
+use crate::api::handle::{NodeShared, Promise, Watchdog, note_driver_thread};
 use crate::disk::thread::DiskThread;
 use crate::disk::worker::panic_message;
 use crate::driver::inbox::Inbox;
@@ -63,32 +63,32 @@ struct FileCheck {
 
 /// Publishes the end when it is dropped, even by a panic, so that no caller waits for ever.
 struct Ending {
-    link: Arc<Link>,
+    shared: Arc<NodeShared>,
     /// `None` until the driver has finished.
     reason: Option<StopReason>,
 }
 
 impl Driver {
     pub(super) fn new(
-        link: Arc<Link>,
+        shared: Arc<NodeShared>,
         turns: Turns<Promise>,
         connections: Connections,
         disk: Option<DiskThread>,
     ) -> Result<Driver, StartError> {
         let now = turns.clock().now();
         Ok(Driver {
-            _watchdog: Watchdog::watch(&link).map_err(|source| StartError::io("start a thread", source))?,
+            _watchdog: Watchdog::watch(&shared).map_err(|source| StartError::io("start a thread", source))?,
             turns,
             connections,
             disk,
             deliver: Box::new(|_, answer| answer()),
-            file_check: link.look_every().map(|interval| FileCheck {
+            file_check: shared.look_every().map(|interval| FileCheck {
                 interval,
                 due_at: now + interval,
                 thread: None,
             }),
             end: None,
-            ending: Ending { link, reason: None },
+            ending: Ending { shared, reason: None },
         })
     }
 
@@ -98,7 +98,7 @@ impl Driver {
         if self.end.is_some() {
             return deadline.map_or(Duration::ZERO, |deadline| self.turns.clock().until(deadline));
         }
-        if !(self.ending.link.inbox.may_wait() && self.disk.as_ref().is_none_or(DiskThread::may_wait)) {
+        if !(self.ending.shared.inbox.may_wait() && self.disk.as_ref().is_none_or(DiskThread::may_wait)) {
             return Duration::ZERO;
         }
         self.turns
@@ -113,7 +113,7 @@ impl Driver {
             Ok(None) => {}
             Ok(Some(end)) => self.begin_end(io, end),
             Err(panic) => {
-                let (node, what) = (&self.ending.link.about.id, panic_message(&*panic));
+                let (node, what) = (&self.ending.shared.about.id, panic_message(&*panic));
                 error!(target: log::TURNS, %node, what, "the driver has panicked, which is a bug: the node stops");
                 let crash = StopReason::Halted(Fault::Crashed { why: format!("a panic: {what}") });
                 // Closing the connections may panic again and again. An earlier fault is the better reason.
@@ -132,7 +132,7 @@ impl Driver {
     pub fn finish(mut self) {
         let Some(end) = self.end.take() else { return };
         let recordings = self.turns.finish_recordings(&end);
-        let node = &self.ending.link.about.id;
+        let node = &self.ending.shared.about.id;
         if let connections @ 1.. = self.connections.cut_off {
             warn!(target: log::CONNECTIONS, %node, connections, "cut off while closing: the other ends did not close in time");
         }
@@ -145,7 +145,7 @@ impl Driver {
     }
 
     fn step(&mut self, io: &mut dyn Io) -> Option<StopReason> {
-        self.ending.link.timed_calls.note_turn();
+        self.ending.shared.timed_calls.note_turn();
         self.connections.collect(io);
         if self.end.is_some() {
             self.connections.advance(io, self.turns.clock().now());
@@ -173,7 +173,7 @@ impl Driver {
 
     fn split<'d>(&'d mut self, io: &'d mut dyn Io) -> (&'d mut Turns<Promise>, Effects<'d>) {
         let Driver { turns, connections, disk, deliver, file_check, ending, .. } = self;
-        (turns, Effects { io, connections, disk, deliver: &**deliver, file_check, link: &ending.link })
+        (turns, Effects { io, connections, disk, deliver: &**deliver, file_check, shared: &ending.shared })
     }
 }
 
@@ -185,19 +185,19 @@ impl fmt::Debug for Driver {
 
 impl Drop for Ending {
     fn drop(&mut self) {
-        self.link.end(&self.reason.take().unwrap_or_else(StopReason::of_drop));
+        self.shared.end(&self.reason.take().unwrap_or_else(StopReason::of_drop));
     }
 }
 
 impl FileCheck {
     #[cold]
-    fn start(&mut self, link: &Arc<Link>, now: Instant) {
+    fn start(&mut self, shared: &Arc<NodeShared>, now: Instant) {
         self.due_at = now + self.interval;
         if self.thread.as_ref().is_none_or(JoinHandle::is_finished) {
-            let (link, budget) = (link.clone(), self.interval);
-            let thread = thread::Builder::new().name(format!("dkv-{}-certs", link.about.id));
+            let (shared, budget) = (shared.clone(), self.interval);
+            let thread = thread::Builder::new().name(format!("dkv-{}-certs", shared.about.id));
             // Without a thread, the next check tries again.
-            self.thread = thread.spawn(move || link.look_at_files(budget)).ok();
+            self.thread = thread.spawn(move || shared.look_at_files(budget)).ok();
         }
     }
 }
@@ -209,14 +209,14 @@ struct Effects<'d> {
     disk: &'d mut Option<DiskThread>,
     deliver: &'d Deliver,
     file_check: &'d mut Option<FileCheck>,
-    link: &'d Arc<Link>,
+    shared: &'d Arc<NodeShared>,
 }
 
 impl Adapter for Effects<'_> {
     type Reply = Promise;
 
     fn inbox(&self) -> &Inbox<Promise> {
-        &self.link.inbox
+        &self.shared.inbox
     }
 
     fn inputs(&mut self) -> &mut Vec<Input> {
@@ -226,7 +226,7 @@ impl Adapter for Effects<'_> {
     fn expire(&mut self, now: Instant) {
         self.connections.advance(self.io, now);
         if let Some(check) = self.file_check.as_mut().filter(|check| check.due_at <= now) {
-            check.start(self.link, now);
+            check.start(self.shared, now);
         }
     }
 
@@ -271,16 +271,16 @@ impl Adapter for Effects<'_> {
 
     fn add_to(&self, metrics: &mut Metrics) {
         self.connections.add_to(metrics);
-        self.link.subscribers.add_to(metrics);
+        self.shared.subscribers.add_to(metrics);
     }
 
     fn publish(&self, change: impl FnOnce(&mut NodeState) -> bool) {
-        self.link.published.change(change);
+        self.shared.published.change(change);
     }
 
     fn deliver(&mut self, events: &[Event], answers: &mut Vec<Answered<Promise>>) {
         if !(events.is_empty() && answers.is_empty()) {
-            self.link.subscribers.publish(events);
+            self.shared.subscribers.publish(events);
             (self.deliver)(events, &mut || {
                 answers.drain(..).for_each(|(promise, answer)| promise.keep(answer))
             });

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use diskeyval_proto::{Config, Engine, Event, Limits};
 
 use super::{Driver, Io, Ports, Started};
-use crate::api::handle::{Handle, Link, NodeInfo, Runtime};
+use crate::api::handle::{Handle, NodeInfo, NodeShared, Runtime};
 use crate::disk::directory::Directory;
 use crate::disk::files::DiskBackend;
 use crate::disk::thread::DiskThread;
@@ -48,19 +48,19 @@ pub fn assemble<B: DiskBackend>(
     let turns =
         Turns::new(node.clone(), Engine::open(settings, seed), directory.is_some(), config.election_timeout);
     let turns = turns.recorded_by(recorders);
-    let mut link =
-        Link::new(NodeInfo::node(config), &limits, Some(renewal), runtime, wake).with_flight(turns.flight());
+    let mut shared = NodeShared::new(NodeInfo::node(config), &limits, Some(renewal), runtime, wake)
+        .with_flight(turns.flight());
     if let Some(directory) = &directory {
-        link.directory = Arc::downgrade(directory.shared());
+        shared.directory = Arc::downgrade(directory.shared());
     }
-    let link = Arc::new(link);
-    let disk = directory.map(|directory| DiskThread::start(&node, backend(directory), link.inbox.waker()));
+    let shared = Arc::new(shared);
+    let disk = directory.map(|directory| DiskThread::start(&node, backend(directory), shared.inbox.waker()));
     let disk = disk.transpose().map_err(|source| StartError::io("start a thread", source))?;
     let mut connections =
-        Connections::new(node, false, policy, handshake_timeout, &limits, link.inbox.waker());
+        Connections::new(node, false, policy, handshake_timeout, &limits, shared.inbox.waker());
     connections.loopback = Loopback::new(config, local_addr);
-    let driver = Driver::new(link.clone(), turns, connections, disk)?;
-    Ok((Started { handle: Handle::new(link, config.proposal_timeout), driver, ports }, limits))
+    let driver = Driver::new(shared.clone(), turns, connections, disk)?;
+    Ok((Started { handle: Handle::new(shared, config.proposal_timeout), driver, ports }, limits))
 }
 
 /// Starts the threads of the ports. That of the Redis port waits by `wait`.

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! A call is one request, and returns a [`Pending`]. A procedure consists of several, and is an `async fn`: it takes the time
-//! from its [`Link`], and pauses by the [`Runtime`] of the adapter. So a simulation can run it, too.
+//! from its [`NodeShared`], and pauses by the [`Runtime`] of the adapter. So a simulation can run it, too.
 
 mod block_on;
 mod certificates;
@@ -122,7 +122,7 @@ pub async fn within<T>(runtime: &dyn Runtime, span: Duration, future: impl Futur
 }
 
 /// The state that handles share with the driver of their node or client.
-pub struct Link {
+pub struct NodeShared {
     /// The requests of the program.
     pub inbox: Inbox<Promise>,
     /// The state of the node.
@@ -188,7 +188,7 @@ impl NodeInfo {
     }
 }
 
-impl Link {
+impl NodeShared {
     /// Creates the shared state. `wake` ends the driver's wait.
     pub fn new(
         about: NodeInfo,
@@ -196,12 +196,12 @@ impl Link {
         renewal: Option<Renewal>,
         runtime: impl Runtime + 'static,
         wake: impl Fn() + Send + Sync + 'static,
-    ) -> Link {
+    ) -> NodeShared {
         let published = Published::default();
         if !about.has_disk {
             published.change(NodeState::open);
         }
-        Link {
+        NodeShared {
             inbox: Inbox::new(limits, wake),
             published,
             subscribers: Subscribers::new(limits),
@@ -230,9 +230,9 @@ impl Link {
 
     /// Lets handles read the flight recorder of a node. The recorder then also measures how long requests wait for a turn.
     #[must_use]
-    pub fn with_flight(self, flight: Option<FlightHandle>) -> Link {
+    pub fn with_flight(self, flight: Option<FlightHandle>) -> NodeShared {
         flight.iter().for_each(|flight| self.inbox.set_clock(flight.clock()));
-        Link { flight, ..self }
+        NodeShared { flight, ..self }
     }
 
     /// Takes the requests that were sent since the last call. This is for tests that have no driver.
@@ -263,9 +263,9 @@ impl Link {
 }
 
 #[cfg(feature = "inspect")]
-impl Link {
-    pub(crate) fn in_simulation(self) -> Link {
-        Link { simulated: Some(Mutex::default()), ..self }
+impl NodeShared {
+    pub(crate) fn in_simulation(self) -> NodeShared {
+        NodeShared { simulated: Some(Mutex::default()), ..self }
     }
 
     pub(crate) fn simulated(&self) -> Option<std::sync::MutexGuard<'_, crate::api::system::System>> {
@@ -273,7 +273,7 @@ impl Link {
     }
 }
 
-impl fmt::Debug for Link {
+impl fmt::Debug for NodeShared {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Link").field("about", &self.about).finish_non_exhaustive()
     }
@@ -282,7 +282,7 @@ impl fmt::Debug for Link {
 /// Sends requests to a node or a client. A handle does not keep the node running.
 #[derive(Clone, Debug)]
 pub struct Handle {
-    link: Arc<Link>,
+    shared: Arc<NodeShared>,
     budget: Duration,
     /// Whether the program has chosen the time limit for this handle. Otherwise `budget` is the default for reads and writes.
     is_explicit: bool,
@@ -293,13 +293,13 @@ pub struct Handle {
 
 impl Handle {
     /// Returns a handle whose reads and writes take `budget` at most. Snapshots and membership changes may take longer.
-    pub fn new(link: Arc<Link>, budget: Duration) -> Handle {
-        Handle { link, budget, is_explicit: false, is_measured: true, expiry: None }
+    pub fn new(shared: Arc<NodeShared>, budget: Duration) -> Handle {
+        Handle { shared, budget, is_explicit: false, is_measured: true, expiry: None }
     }
 
     /// Returns the flight recording, also after the node has ended; `None` if the node has no flight recorder.
     pub fn record(&self) -> Option<FlightRecording> {
-        self.link.flight.as_ref()?.recording("it was asked for")
+        self.shared.flight.as_ref()?.recording("it was asked for")
     }
 
     /// Returns a handle with another time limit for all requests.
@@ -341,29 +341,29 @@ impl Handle {
     }
 
     /// Returns the state that this handle shares with the driver.
-    pub fn link(&self) -> &Arc<Link> {
-        &self.link
+    pub fn shared(&self) -> &Arc<NodeShared> {
+        &self.shared
     }
 
     /// Returns the id of the node, or the name of the client.
     pub fn id(&self) -> &NodeId {
-        &self.link.about.id
+        &self.shared.about.id
     }
 
     /// Sends a request. `read` extracts the result from the answer.
     pub fn ask<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
         if let Request::Get { key, read: freshness @ (Read::Local | Read::Lease) } = &request
             && !self.is_forked()
-            && let Some(found) = self.link.inbox.local_reads.get(key, *freshness, || self.now())
+            && let Some(found) = self.shared.inbox.local_reads.get(key, *freshness, || self.now())
         {
             #[cfg(feature = "inspect")]
-            if let Some(mut system) = self.link.simulated() {
+            if let Some(mut system) = self.shared.simulated() {
                 system.local_reads.push((key.clone(), *freshness, found.clone()));
             }
             return Pending::ready(Answer::Read(Ok(found)), read);
         }
         if block_on::must_not_wait()
-            && let Some(answer) = self.link.inbox.local_reads.answer_callback(&request)
+            && let Some(answer) = self.shared.inbox.local_reads.answer_callback(&request)
         {
             return Pending::ready(answer, read);
         }
@@ -376,9 +376,9 @@ impl Handle {
         promise.is_measured = self.is_measured;
         pending.has_effect = request.has_effect();
         if !self.is_forked() {
-            self.link.timed_calls.add(&request, self.budget, &promise);
+            self.shared.timed_calls.add(&request, self.budget, &promise);
         }
-        self.link.inbox.ask(request, self.budget, promise);
+        self.shared.inbox.ask(request, self.budget, promise);
         pending
     }
 
@@ -390,17 +390,17 @@ impl Handle {
 
     /// Returns the time of the node's clock.
     pub fn now(&self) -> Instant {
-        self.link.clock.now()
+        self.shared.clock.now()
     }
 
     /// Returns a timer that completes after `span`.
     pub fn sleep(&self, span: Duration) -> Sleep {
-        self.link.runtime.sleep(span)
+        self.shared.runtime.sleep(span)
     }
 
     /// Waits for a future, for `span` at most. Returns `None` if it was not ready by then.
     pub async fn within<T>(&self, span: Duration, future: impl Future<Output = T>) -> Option<T> {
-        within(&*self.link.runtime, span, future).await
+        within(&*self.shared.runtime, span, future).await
     }
 
     /// Describes the problems of each member.
@@ -415,12 +415,12 @@ impl Handle {
     /// [`Fault::Forked`](diskeyval_proto::Fault::Forked).
     #[inline]
     pub fn is_forked(&self) -> bool {
-        self.link.process.has_forked()
+        self.shared.process.has_forked()
     }
 
     /// Returns `true` if this is the handle of a client.
     pub fn is_client(&self) -> bool {
-        self.link.about.is_client
+        self.shared.about.is_client
     }
 }
 

@@ -15,7 +15,7 @@ use std::{io, process, thread};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::{flag, low_level};
 
-use crate::api::handle::{Blocking, Handle, Link, shut_down, wait, within};
+use crate::api::handle::{Blocking, Handle, NodeShared, shut_down, wait, within};
 use crate::error::StartError;
 use crate::fork::ForkGuard;
 use crate::log::{self, info, warn};
@@ -27,12 +27,12 @@ const SIGNALS: [c_int; 2] = [SIGINT, SIGTERM];
 /// A node that ends may hand over for any time, but it answers within this one, unless its driver does not run.
 const STOP_LIMIT: Duration = Duration::from_secs(15);
 
-static PROCESS: Mutex<Process> = Mutex::new(Process { receiver: None, links: Vec::new() });
+static PROCESS: Mutex<Process> = Mutex::new(Process { receiver: None, nodes: Vec::new() });
 
 struct Process {
     /// `None` until the handlers are installed.
     receiver: Option<(Arc<Receiver>, ForkGuard)>,
-    links: Vec<Weak<Link>>,
+    nodes: Vec<Weak<NodeShared>>,
 }
 
 /// The result of [`Handle::end_on_signals`]. Before a signal, dropping it does nothing. After a signal, dropping it blocks until the node
@@ -40,7 +40,7 @@ struct Process {
 #[must_use = "keep it until `main` returns"]
 #[derive(Debug)]
 pub struct SignalGuard {
-    link: Weak<Link>,
+    shared: Weak<NodeShared>,
     receiver: Arc<Receiver>,
     is_simulated: bool,
 }
@@ -52,12 +52,12 @@ impl Handle {
     /// # Errors
     /// [`StartError::Io`]: the operating system cannot create a thread or a file descriptor.
     pub fn end_on_signals(&self) -> Result<SignalGuard, StartError> {
-        let link = Arc::downgrade(self.link());
+        let shared = Arc::downgrade(self.shared());
         // A simulated node gets signals only from the simulator.
         #[cfg(feature = "inspect")]
-        if let Some(mut system) = self.link().simulated() {
+        if let Some(mut system) = self.shared().simulated() {
             return Ok(SignalGuard {
-                link,
+                shared,
                 receiver: system.signals.get_or_insert_default().clone(),
                 is_simulated: true,
             });
@@ -69,9 +69,9 @@ impl Handle {
             _ => install().map_err(|source| StartError::io("handle signals", source))?,
         };
         process.receiver = Some((receiver.clone(), ForkGuard::default()));
-        process.links.retain(|link| link.strong_count() > 0);
-        process.links.push(link.clone());
-        Ok(SignalGuard { link, receiver, is_simulated: false })
+        process.nodes.retain(|shared| shared.strong_count() > 0);
+        process.nodes.push(shared.clone());
+        Ok(SignalGuard { shared, receiver, is_simulated: false })
     }
 }
 
@@ -86,17 +86,17 @@ impl SignalGuard {
 impl Drop for SignalGuard {
     fn drop(&mut self) {
         match (self.receiver.stop_keeping(), self.is_simulated) {
-            (Some(EndedBy::Program), false) => end_all(self.link.upgrade().as_slice()),
+            (Some(EndedBy::Program), false) => end_all(self.shared.upgrade().as_slice()),
             // If `main` returned, the process would end in the middle of the handover.
             (Some(EndedBy::Library), false) => loop {
                 thread::park();
             },
             #[cfg(feature = "inspect")]
             (Some(EndedBy::Program), true) => {
-                self.link
+                self.shared
                     .upgrade()
                     .iter()
-                    .filter_map(|link| link.simulated())
+                    .filter_map(|shared| shared.simulated())
                     .for_each(|mut system| system.shut_down());
             }
             _ => {}
@@ -152,8 +152,8 @@ fn handle(signal: c_int, receiver: &Receiver) {
     if wait(receiver.ended_by(&Blocking)) == EndedBy::Library {
         let name = low_level::signal_name(signal).unwrap_or("a signal");
         info!(target: log::SIGNALS, "received {name}: the process ends after its nodes, or at a second Ctrl-C");
-        let links: Vec<_> = lock(&PROCESS).links.iter().filter_map(Weak::upgrade).collect();
-        end_all(&links);
+        let nodes: Vec<_> = lock(&PROCESS).nodes.iter().filter_map(Weak::upgrade).collect();
+        end_all(&nodes);
         // The first process of a container cannot die of its own signal.
         if process::id() != 1 {
             let _ = low_level::emulate_default_handler(signal);
@@ -162,15 +162,15 @@ fn handle(signal: c_int, receiver: &Receiver) {
     }
 }
 
-fn end_all(links: &[Arc<Link>]) {
-    let mut shutdowns: Vec<_> = links.iter().map(|link| Box::pin(shut_down(link.clone()))).collect();
+fn end_all(nodes: &[Arc<NodeShared>]) {
+    let mut shutdowns: Vec<_> = nodes.iter().map(|shared| Box::pin(shut_down(shared.clone()))).collect();
     wait(poll_fn(|context| {
         shutdowns.retain_mut(|shutdown| shutdown.as_mut().poll(context).is_pending());
         if shutdowns.is_empty() { Poll::Ready(()) } else { Poll::Pending }
     }));
-    for link in links {
-        let handle = Handle::new(link.clone(), STOP_LIMIT);
-        let ended = || link.published.wait(|state| state.end.as_ref().map(drop));
+    for shared in nodes {
+        let handle = Handle::new(shared.clone(), STOP_LIMIT);
+        let ended = || shared.published.wait(|state| state.end.as_ref().map(drop));
         while wait(within(&Blocking, STOP_LIMIT, ended())).is_none() {
             if wait(within(&Blocking, STOP_LIMIT, handle.status())).is_none() {
                 warn!(target: log::SIGNALS, "a node has not ended, and does not answer: keep its driver running until it has ended");

@@ -5,9 +5,7 @@
 //! have written meanwhile are saved once more, as doubtful, and deleted without a condition: a busy key would never match.
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{
-    Action, Condition, KeyRangeExt, Lifetime, OpExt, StatusExt, ViewExt, is_lock_key,
-};
+use diskeyval_proto::internal::{Action, Condition, KeyRangeExt, Lifetime, OpExt, ViewExt, is_lock_key};
 use diskeyval_proto::{Error, Expect, KeyRange, Op, OpResult, Read, Refusal, Scan, Status, View};
 
 use super::history::replay;

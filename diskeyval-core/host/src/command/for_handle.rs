@@ -18,7 +18,7 @@ use crate::net::renewal::RenewalError;
 impl Handle {
     /// Returns the peers from the configuration of this node. For the present members, use [`members`](Handle::members).
     pub fn peers(&self) -> Vec<Peer> {
-        self.link().about.peers.clone()
+        self.shared().about.peers.clone()
     }
 
     /// Returns this handle, or an error if it belongs to a client.
@@ -49,7 +49,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn safety_copies(&self) -> Option<super::SafetyCopies> {
-        self.as_ref().link().directory.upgrade().map(super::SafetyCopies::within)
+        self.as_ref().shared().directory.upgrade().map(super::SafetyCopies::within)
     }
 
     fn is_client(&self) -> bool {
@@ -105,7 +105,7 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn note_backup(&self) {
-        self.as_ref().link().inbox.count_backup();
+        self.as_ref().shared().inbox.count_backup();
     }
 
     fn record(&self) -> Option<FlightRecording> {
@@ -128,7 +128,7 @@ impl<N: AsRef<Handle>> Operate for N {
         let mut status = wait(self.as_ref().status())?;
         status
             .callers_mut()
-            .extend(self.as_ref().link().redis_callers.get().into_iter().flat_map(|list| list()));
+            .extend(self.as_ref().shared().redis_callers.get().into_iter().flat_map(|list| list()));
         Ok(status)
     }
 
@@ -190,8 +190,8 @@ impl<N: AsRef<Handle>> Operate for N {
     }
 
     fn is_stopping(&self) -> bool {
-        let link = self.as_ref().link();
-        link.inbox.is_stopping() || link.held_leases.are_recalled()
+        let shared = self.as_ref().shared();
+        shared.inbox.is_stopping() || shared.held_leases.are_recalled()
     }
 
     fn quit(&self) {

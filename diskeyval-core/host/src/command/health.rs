@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{Hosts, Problem, problems, tolerated_failures};
-use diskeyval_proto::{Error, MemberStatus, Part, Read, Standing, Status, Versioned};
+use diskeyval_proto::{Error, MemberRole, MemberStatus, Read, Standing, Status, Versioned};
 
 use super::text;
 
@@ -23,8 +23,11 @@ pub(crate) struct Verdict {
 const UNHEALTHY: &str = "unhealthy";
 
 fn shared_place(status: &Status) -> Option<String> {
-    let voters: Vec<_> =
-        status.members.iter().filter(|member| matches!(member.part, Part::Voter | Part::Coming)).collect();
+    let voters: Vec<_> = status
+        .members
+        .iter()
+        .filter(|member| matches!(member.part, MemberRole::Voter | MemberRole::Incoming))
+        .collect();
     let [first, _, ..] = voters[..] else { return None };
     let shared = |place: fn(&MemberStatus) -> Option<&String>| {
         place(first).filter(|_| voters.iter().all(|voter| place(voter) == place(first)))
@@ -125,7 +128,7 @@ pub(crate) async fn health(
 #[cfg(test)]
 mod tests {
     use diskeyval_proto::internal::fixtures::node;
-    use diskeyval_proto::{Refusal, RoleName};
+    use diskeyval_proto::{RaftRole, Refusal};
 
     use super::*;
 
@@ -155,7 +158,7 @@ mod tests {
             "{}",
             verdict(&status)
         );
-        (status.leader, status.role) = (None, RoleName::Follower);
+        (status.leader, status.role) = (None, RaftRole::Follower);
         assert!(verdict(&status).starts_with("unhealthy: no leader"), "{}", verdict(&status));
         assert!(!verdict(&status).contains("tolerates"), "{}", verdict(&status));
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
-use diskeyval_proto::{Error, Member, MemberChange, NodeId, Part, Read, Refusal};
+use diskeyval_proto::{Error, Member, MemberChange, MemberRole, NodeId, Read, Refusal};
 
 use super::operate::Operate;
 
@@ -79,7 +79,7 @@ fn check_removal(node: &dyn Operate, id: &NodeId) -> Option<String> {
     // After this read the node knows every member that was added before. Without a majority, the change says what is wrong.
     node.get_with(Bytes::new(), Read::Linearizable).ok()?;
     let mut members = node.status().ok()?.members;
-    members.retain(|member| member.part != Part::Stranger);
+    members.retain(|member| member.part != MemberRole::Stranger);
     let names: Vec<&str> = members.iter().map(|member| member.node_id.as_str()).collect();
     (!names.contains(&id.as_str()))
         .then(|| format!("{id} is no member, or was removed before: the members are {}", names.join(", ")))

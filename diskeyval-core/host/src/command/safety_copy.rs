@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::Status;
-use diskeyval_proto::internal::{Lifetime, StatusExt, millis};
+use diskeyval_proto::internal::{Lifetime, millis};
 use serde::{Deserialize, Serialize};
 
 use super::Operate;

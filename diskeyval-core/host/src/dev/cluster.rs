@@ -83,7 +83,7 @@ pub async fn leader_among<N>(nodes: &[N], handle: fn(&N) -> &Handle, timeout: Du
     let mut left = timeout;
     loop {
         let find = |holds: fn(&NodeState) -> bool| {
-            nodes.iter().find(|node| handle(node).link().published.read(holds))
+            nodes.iter().find(|node| handle(node).shared().published.read(holds))
         };
         if let Some(leader) = find(|state| state.is_leader) {
             return Ok(leader);

@@ -170,7 +170,7 @@ fn log_start(config: &Config) {
             info!(target: log::START, %node, "this node has no directory: its data is in memory only, and lost when it stops")
         }
     }
-    if let Some(Secret::File(file)) = &config.tls_from
+    if let Some(Secret::File(file)) = &config.secret
         && let Some(warning) =
             std::fs::metadata(file).ok().and_then(|found| readable_secret_warning(&found, file))
     {

@@ -235,7 +235,7 @@ impl<R: Requester> Turns<R> {
         }
     }
 
-    /// Returns the flight recorder, for [`Link::with_flight`](crate::Link::with_flight).
+    /// Returns the flight recorder, for [`NodeShared::with_flight`](crate::NodeShared::with_flight).
     pub fn flight(&self) -> Option<FlightHandle> {
         self.recorders.flight()
     }

@@ -50,13 +50,13 @@ impl Renewal {
     /// [`ConfigError::BadTls`], which names the invalid part and the remedy.
     pub fn begin(config: &Config) -> Result<(Renewal, Policy), ConfigError> {
         let own = Identity::Node(config.node_id.clone());
-        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref(), config.tls_from.as_ref())
+        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref(), config.secret.as_ref())
     }
 
     /// Loads the certificates of a client, like [`begin`](Renewal::begin).
     pub(crate) fn load_for_client(config: &ClientConfig) -> Result<(Renewal, Policy), ConfigError> {
         let own = Identity::Client(config.name.clone());
-        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref(), config.tls_from.as_ref())
+        Renewal::load(own, config.tls.as_ref(), config.tls_files.as_ref(), config.secret.as_ref())
     }
 
     fn load(

@@ -43,7 +43,7 @@ impl Handle {
     /// leader would say that they lead.
     pub async fn prometheus(&self) -> Result<String, Error> {
         if self.is_client() {
-            let is_running = self.link().published.read(|state| state.end.is_none());
+            let is_running = self.shared().published.read(|state| state.end.is_none());
             return is_running
                 .then(|| monitor::prometheus_of_client(self.ready(), &self.metrics()))
                 .ok_or(Refusal::Stopped.into());

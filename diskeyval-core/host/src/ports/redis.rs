@@ -128,7 +128,7 @@ impl RedisPort {
 
     /// Lets the port read its passwords and certificates again whenever this node reads its own.
     pub fn reload_with(&self, node: &Handle) {
-        node.link().inbox.redis_files.get_or_init(|| self.files.clone());
+        node.shared().inbox.redis_files.get_or_init(|| self.files.clone());
     }
 
     /// Starts to serve the clients of a node. Between two turns the thread calls `wait`, which polls for the events of the next turn.

@@ -9,7 +9,7 @@ use diskeyval_proto::{Error, Instant, Limits, Request, Ticket};
 
 use super::timers::{Simulated, Timers};
 use crate::api::handle::{
-    DropWatch, Handle, Link, NodeInfo, Promise, reset_yields, shut_down, stop_after_holders,
+    DropWatch, Handle, NodeInfo, NodeShared, Promise, reset_yields, shut_down, stop_after_holders,
 };
 use crate::api::signals::EndedBy;
 use crate::api::system::{Ending, LocalRead, Signalled, System};
@@ -59,8 +59,8 @@ impl Context {
         let (time, timers) = (Arc::<AtomicU64>::default(), Timers::default());
         let runtime = Simulated { clock: TimeSource::Simulated(time.clone()), timers: timers.clone() };
         // The simulator looks into the inbox.
-        let link = Link::new(about, limits, None, runtime, || ()).in_simulation();
-        Context { handle: Handle::new(Arc::new(link), budget), time, timers, is_woken: Arc::default() }
+        let shared = NodeShared::new(about, limits, None, runtime, || ()).in_simulation();
+        Context { handle: Handle::new(Arc::new(shared), budget), time, timers, is_woken: Arc::default() }
     }
 
     /// Returns the handle of the node or client.
@@ -74,7 +74,7 @@ impl Context {
 
     /// Returns the operating system of the process.
     pub fn system(&self) -> MutexGuard<'_, System> {
-        self.handle.link().simulated().expect("the link is simulated")
+        self.handle.shared().simulated().expect("the link is simulated")
     }
 
     /// Sends SIGTERM to the process.
@@ -99,13 +99,13 @@ impl Context {
         let (ending, handle) = (self.system().ending.take()?, self.handle.clone());
         let is_asked = matches!(ending, Ending::StopAfterHolders);
         let task = async move {
-            let link = handle.link().clone();
+            let shared = handle.shared().clone();
             match ending {
                 Ending::KeepSignal(receiver)
-                    if receiver.ended_by(&*link.runtime).await == EndedBy::Program => {}
+                    if receiver.ended_by(&*shared.runtime).await == EndedBy::Program => {}
                 Ending::ShutDown if calls_end => handle.release_and_stop(),
-                Ending::KeepSignal(_) | Ending::ShutDown => shut_down(link).await,
-                Ending::StopAfterHolders => stop_after_holders(&link, async {}).await,
+                Ending::KeepSignal(_) | Ending::ShutDown => shut_down(shared).await,
+                Ending::StopAfterHolders => stop_after_holders(&shared, async {}).await,
             }
         };
         Some((task, is_asked))
@@ -154,7 +154,7 @@ impl Context {
         // Only tasks share the flag.
         Arc::strong_count(&self.is_woken) > 1
             && self.is_woken.swap(false, Ordering::Relaxed)
-                | self.handle.link().inbox.edit(|messages| messages.iter().any(is_new))
+                | self.handle.shared().inbox.edit(|messages| messages.iter().any(is_new))
     }
 
     /// Returns the requests in the inbox that have no ticket yet. `admit` decides on each, and may shorten its time limit. Its last
@@ -182,7 +182,7 @@ impl Context {
             }
             _ => false,
         };
-        let inbox = &self.handle.link().inbox;
+        let inbox = &self.handle.shared().inbox;
         // An answer may send another request, so the inbox must be unlocked by then.
         let refused = inbox.edit(|messages| messages.extract_if(.., is_refused).collect::<Vec<_>>());
         for (message, error) in refused.into_iter().zip(errors) {
@@ -204,27 +204,27 @@ impl Context {
 
     /// Returns the numbers of the valid leases that the program has, by themselves or with a lock.
     pub fn held_leases(&self) -> Vec<u64> {
-        let link = self.handle.link();
-        let mut held = link.held_leases.numbers();
-        held.retain(|number| link.published.read(|state| !state.lease_left(*number).is_zero()));
+        let shared = self.handle.shared();
+        let mut held = shared.held_leases.numbers();
+        held.retain(|number| shared.published.read(|state| !state.lease_left(*number).is_zero()));
         held
     }
 
     /// Returns the leases whose time the program may count on, each with the time for which it is valid.
     pub fn spared_leases(&self) -> Vec<(u64, Duration)> {
-        let link = self.handle.link();
-        let spared = link.held_leases.spared().into_iter();
-        spared.map(|number| (number, link.published.read(|state| state.lease_left(number)))).collect()
+        let shared = self.handle.shared();
+        let spared = shared.held_leases.spared().into_iter();
+        spared.map(|number| (number, shared.published.read(|state| state.lease_left(number)))).collect()
     }
 
     /// Returns the keys of the locks that the program has not dropped, each with its `remaining()`.
     pub fn held_locks(&self) -> Vec<(Bytes, Duration)> {
-        let link = self.handle.link();
-        let are_recalled = link.held_leases.are_recalled();
+        let shared = self.handle.shared();
+        let are_recalled = shared.held_leases.are_recalled();
         let remaining = |number| match are_recalled {
             true => Duration::ZERO,
-            false => link.published.read(|state| state.lease_left(number)),
+            false => shared.published.read(|state| state.lease_left(number)),
         };
-        link.held_leases.locks().into_iter().map(|(number, key)| (key, remaining(number))).collect()
+        shared.held_leases.locks().into_iter().map(|(number, key)| (key, remaining(number))).collect()
     }
 }

@@ -14,7 +14,7 @@ use diskeyval_proto::{
 };
 
 use super::Context;
-use crate::api::handle::{Link, NodeInfo, Promise};
+use crate::api::handle::{NodeInfo, NodeShared, Promise};
 use crate::driver::inbox::{Inbox, InboxMessage};
 use crate::driver::node_state::{NodeState, StopReason};
 use crate::driver::turns::{Adapter, Answered, Driven, Turns, Witness};
@@ -102,7 +102,7 @@ impl Driver {
 
     /// Returns `true` if the inbox has a message.
     pub fn has_messages(&self) -> bool {
-        self.link().inbox.edit(|messages| !messages.is_empty())
+        self.shared().inbox.edit(|messages| !messages.is_empty())
     }
 
     /// Returns when the next turn is due if nothing arrives.
@@ -129,7 +129,7 @@ impl Driver {
             self.context.local_reads();
             return Asked::Answered(answer.unwrap_or_else(|why| request.refused(why)));
         }
-        self.link().inbox.edit(|messages| {
+        self.shared().inbox.edit(|messages| {
             if let Some(InboxMessage::Request { reply, .. }) = messages.last_mut() {
                 *reply = Promise::detached(Some(ticket));
             }
@@ -150,10 +150,10 @@ impl Driver {
     pub fn turn(&mut self, inputs: &mut Vec<Input>, output: &mut Output) {
         assert!(!self.has_ended, "a node that has ended takes no turn");
         let Output { effects, answers, events, leases, tape, end } = output;
-        let (link, waiting) = (&**self.context.handle().link(), &mut self.waiting);
+        let (shared, waiting) = (&**self.context.handle().shared(), &mut self.waiting);
         let mut adapter = Buffers {
             context: &self.context,
-            link,
+            shared,
             inputs,
             flushed: effects.len(),
             effects,
@@ -165,14 +165,14 @@ impl Driver {
         if let Some(end) = end {
             self.has_ended = true;
             self.turns.finish(&mut adapter, end);
-            link.end(end);
+            shared.end(end);
         }
         let flushed = adapter.flushed;
         effects.truncate(flushed);
     }
 
-    fn link(&self) -> &Link {
-        self.context.handle().link()
+    fn shared(&self) -> &NodeShared {
+        self.context.handle().shared()
     }
 }
 
@@ -186,7 +186,7 @@ impl Clone for Driver {
     fn clone(&self) -> Driver {
         let (about, limits, budget) = &*self.options;
         let context = Context::new(about.clone(), limits, *budget);
-        let (link, copy) = (self.link(), context.handle().link());
+        let (shared, copy) = (self.shared(), context.handle().shared());
         let copy_of = |message: &InboxMessage<Promise>| match message {
             InboxMessage::Request { request, budget, reply } => {
                 InboxMessage::Request { request: request.clone(), budget: *budget, reply: reply.copy() }
@@ -195,9 +195,9 @@ impl Clone for Driver {
             InboxMessage::Retire => InboxMessage::Retire,
             InboxMessage::Certificates { .. } | InboxMessage::Tell { .. } => unreachable!("there is no TLS"),
         };
-        link.inbox.edit(|messages| messages.iter().for_each(|message| copy.inbox.push(copy_of(message))));
-        copy.inbox.local_reads.copy_from(&link.inbox.local_reads);
-        let state = link.published.read(NodeState::clone);
+        shared.inbox.edit(|messages| messages.iter().for_each(|message| copy.inbox.push(copy_of(message))));
+        copy.inbox.local_reads.copy_from(&shared.inbox.local_reads);
+        let state = shared.published.read(NodeState::clone);
         state.end.iter().for_each(|end| copy.inbox.end(end));
         copy.published.change(|copy| {
             *copy = state;
@@ -215,8 +215,8 @@ impl Clone for Driver {
 
 impl Hash for Driver {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        (&self.turns, &self.waiting, self.has_ended, self.link().inbox.local_reads.is_used()).hash(state);
-        self.link().inbox.edit(|messages| {
+        (&self.turns, &self.waiting, self.has_ended, self.shared().inbox.local_reads.is_used()).hash(state);
+        self.shared().inbox.edit(|messages| {
             for message in messages {
                 mem::discriminant(message).hash(state);
                 if let InboxMessage::Request { budget, reply, .. } = message {
@@ -230,7 +230,7 @@ impl Hash for Driver {
 /// The adapter during a turn.
 struct Buffers<'t> {
     context: &'t Context,
-    link: &'t Link,
+    shared: &'t NodeShared,
     inputs: &'t mut Vec<Input>,
     effects: &'t mut Vec<Effect>,
     /// How many of the effects have left.
@@ -244,7 +244,7 @@ impl Adapter for Buffers<'_> {
     type Reply = Promise;
 
     fn inbox(&self) -> &Inbox<Promise> {
-        &self.link.inbox
+        &self.shared.inbox
     }
 
     fn inputs(&mut self) -> &mut Vec<Input> {
@@ -292,12 +292,12 @@ impl Adapter for Buffers<'_> {
     fn add_to(&self, _: &mut Metrics) {}
 
     fn publish(&self, change: impl FnOnce(&mut NodeState) -> bool) {
-        self.link.published.change(change);
+        self.shared.published.change(change);
     }
 
     fn deliver(&mut self, events: &[Event], answers: &mut Vec<Answered<Promise>>) {
         self.events.extend_from_slice(events);
-        self.link.subscribers.publish(events);
+        self.shared.subscribers.publish(events);
         for (promise, mut answer) in answers.drain(..) {
             if !promise.is_detached()
                 && let Some(doubt) =

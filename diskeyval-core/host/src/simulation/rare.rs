@@ -5,10 +5,10 @@ use diskeyval_proto::text::escape;
 use diskeyval_proto::{Error, Read, Scan};
 
 use super::Rare;
-use crate::api::handle::{Handle, Link};
+use crate::api::handle::{Handle, NodeShared};
 use crate::api::notice::Notice;
 
-impl Link {
+impl NodeShared {
     fn draw(&self, rare: Rare) -> Option<usize> {
         self.simulated()?.draw(rare)
     }
@@ -36,14 +36,14 @@ impl Handle {
         scan: Scan,
         read: Read,
     ) -> Result<diskeyval_proto::Page, Error> {
-        let Some(number) = has_no_limit(&scan).then(|| self.link().draw(Rare::ShortPage)).flatten() else {
+        let Some(number) = has_no_limit(&scan).then(|| self.shared().draw(Rare::ShortPage)).flatten() else {
             return self.read_page(scan, read).await;
         };
         let start = scan.range().start().clone();
         let mut page = self.read_page(scan.limit(1 + number % 3), read).await?;
         if let Some(next) = page.next.take() {
             page.next = Some(next.limit(usize::MAX));
-            self.link().note(format!(
+            self.shared().note(format!(
                 "got a part of its scan from `{}`, and the rest in `page.next`",
                 escape(&start)
             ));
@@ -53,10 +53,10 @@ impl Handle {
 
     /// Returns `true` if a transaction has a conflict with a write that is not simulated, and runs again.
     pub(crate) fn draw_conflict(&self, key: &[u8], may_give_up: bool) -> Result<bool, Error> {
-        let Some(number) = self.link().draw(Rare::Conflict) else { return Ok(false) };
+        let Some(number) = self.shared().draw(Rare::Conflict) else { return Ok(false) };
         let gives_up = may_give_up && number % 3 == 0;
         let result = if gives_up { "got `Contended`" } else { "ran its function again" };
-        self.link().note(format!("had a conflict in its transaction on `{}`, and {result}", escape(key)));
+        self.shared().note(format!("had a conflict in its transaction on `{}`, and {result}", escape(key)));
         if gives_up { Err(contended(1)) } else { Ok(true) }
     }
 }

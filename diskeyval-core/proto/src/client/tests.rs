@@ -311,7 +311,7 @@ impl Cluster {
 
     fn leader(&self) -> usize {
         (0..3)
-            .find(|node| self.status(*node).role == crate::types::RoleName::Leader)
+            .find(|node| self.status(*node).role == crate::types::RaftRole::Leader)
             .expect("there is a leader")
     }
 

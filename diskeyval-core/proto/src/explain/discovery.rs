@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::Finding;
 use super::scene::{self, Scene, serves, takes_part};
 use crate::small::SmallMap;
-use crate::types::{DiscoveryStatus, MemberStatus, NodeId, Part, Standing, Status};
+use crate::types::{DiscoveryStatus, MemberRole, MemberStatus, NodeId, Standing, Status};
 
 fn discovering<'s>(scene: &Scene<'s>) -> impl Iterator<Item = (&'s Status, &'s DiscoveryStatus)> {
     scene
@@ -44,8 +44,12 @@ pub(super) fn obstacles(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
 
 /// Reports too few voters, and a majority of them in one zone or on one machine. During a change, the new voters count.
 pub(super) fn voters(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
-    let voters: Vec<&NodeId> =
-        scene.members.iter().filter(|member| member.part != Part::Going).map(|member| member.id).collect();
+    let voters: Vec<&NodeId> = scene
+        .members
+        .iter()
+        .filter(|member| member.part != MemberRole::Outgoing)
+        .map(|member| member.id)
+        .collect();
     let count = voters.len();
     let serving = scene.views.iter().filter(|view| serves(view));
     let wanted = serving.filter_map(|view| Some(view.discovery.as_ref()?.voters)).min();
@@ -67,7 +71,8 @@ fn place_of_majority(
     place_of: fn(&MemberStatus) -> Option<&String>,
 ) -> Option<(String, Vec<NodeId>)> {
     let serving = || scene.views.iter().filter(|view| serves(view));
-    let members = serving().flat_map(|view| &view.members).filter(|member| member.part != Part::Stranger);
+    let members =
+        serving().flat_map(|view| &view.members).filter(|member| member.part != MemberRole::Stranger);
     let mut places: SmallMap<&String, Vec<NodeId>> =
         members.filter_map(|member| Some((place_of(member)?, Vec::new()))).collect();
     // A single voter cannot be spread.

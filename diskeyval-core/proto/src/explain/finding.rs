@@ -6,7 +6,7 @@ use core::time::Duration;
 
 #[cfg(doc)]
 use crate::types::Status;
-use crate::types::{ClusterId, Incarnation, Index, NodeId, RoleName, Standing, Term};
+use crate::types::{ClusterId, Incarnation, Index, NodeId, RaftRole, Standing, Term};
 
 /// A fact that the statuses show. *Source* names the fields of [`Status`] that it comes from.
 ///
@@ -139,7 +139,7 @@ pub enum Finding {
         /// The nodes.
         nodes: Vec<NodeId>,
         /// Their role: candidate or pre-candidate.
-        role: RoleName,
+        role: RaftRole,
         /// Their term.
         term: Term,
     },

@@ -11,7 +11,9 @@ use super::scene::{self, Scene, has_links, serves};
 use super::words::and;
 use super::{Explanation, Finding, explain, quota};
 use crate::small::SmallSort;
-use crate::types::{Hosts, MemberStatus, NodeId, Part, RoleName, SlowDisks, Standing, Status, is_successor};
+use crate::types::{
+    Hosts, MemberRole, MemberStatus, NodeId, RaftRole, SlowDisks, Standing, Status, is_successor,
+};
 
 /// Something that an operator should look into.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,7 +111,7 @@ pub fn problems(status: &Status) -> Vec<Problem> {
     for member in status
         .members
         .iter()
-        .filter(|member| member.part != Part::Stranger || member.node_id == status.node_id)
+        .filter(|member| member.part != MemberRole::Stranger || member.node_id == status.node_id)
     {
         problems.extend(of_learner(status, member));
         problems.extend(lag(member));
@@ -214,7 +216,7 @@ fn of_learner(status: &Status, member: &MemberStatus) -> Option<Problem> {
         None
     } else if member.disk_full {
         Some(Problem::new(ProblemKind::FullDisk, node, Finding::FullDisk { node: node.clone() }.to_string()))
-    } else if !member.linked && status.role == RoleName::Leader {
+    } else if !member.linked && status.role == RaftRole::Leader {
         let trouble = member.trouble.as_deref().unwrap_or(scene::NOT_YET);
         let text = format!("{} receives nothing from the learner {node} ({trouble})", status.node_id);
         Some(Problem::new(ProblemKind::MemberDown, node, text))

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::Finding;
 use crate::small::SmallSort;
-use crate::types::{ClusterId, Incarnation, MemberStatus, NodeId, Part, Standing, Status};
+use crate::types::{ClusterId, Incarnation, MemberRole, MemberStatus, NodeId, Standing, Status};
 
 /// Text for a member that is not connected and has no known connection error.
 pub(super) const NOT_YET: &str = "not reached yet";
@@ -26,7 +26,7 @@ pub(super) struct Scene<'s> {
 pub(super) struct Member<'s> {
     pub(super) id: &'s NodeId,
     /// Its role: a voter, or an incoming or outgoing voter during a change.
-    pub(super) part: Part,
+    pub(super) part: MemberRole,
     /// The incarnation that is admitted under its id, if any.
     pub(super) seat: Option<Incarnation>,
     /// Its own status, if that was given.
@@ -44,8 +44,8 @@ pub(super) struct Share {
     pub(super) members: usize,
     /// The size of a majority of the set.
     pub(super) needed: usize,
-    /// The role that is not counted: `Coming` in the share of the old voters, `Going` in that of the new voters.
-    excluded_role: Part,
+    /// The role that is not counted: `Incoming` in the share of the old voters, `Outgoing` in that of the new voters.
+    excluded_role: MemberRole,
 }
 
 impl Share {
@@ -163,7 +163,7 @@ impl<'s> Scene<'s> {
 
     /// Counts the voters that are up and meet the condition, among the old voters and among the new ones.
     pub(super) fn shares(&self, condition: impl Fn(&Member<'s>) -> bool) -> [Share; 2] {
-        [Part::Coming, Part::Going].map(|excluded_role| {
+        [MemberRole::Incoming, MemberRole::Outgoing].map(|excluded_role| {
             let voters = || self.members.iter().filter(move |member| member.part != excluded_role);
             let members = voters().count();
             let counted = voters().filter(|member| member.up && condition(member)).count();

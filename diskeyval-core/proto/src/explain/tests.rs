@@ -11,7 +11,7 @@ use alloc::vec;
 use super::*;
 use crate::internal::fixtures::{NAMES, life, node};
 use crate::testkit::id;
-use crate::types::{ClusterId, Incarnation, MemberStatus, Part};
+use crate::types::{ClusterId, Incarnation, MemberRole, MemberStatus};
 
 const REFUSED: &str = "connection refused";
 const SILENT: &str = "no answer";
@@ -38,7 +38,7 @@ fn seat(all: &mut [Status], number: usize, bound: Option<Incarnation>) {
 
 fn nobody_leads(all: &mut [Status]) {
     for status in all {
-        status.role = RoleName::Follower;
+        status.role = RaftRole::Follower;
         status.leader = None;
     }
 }

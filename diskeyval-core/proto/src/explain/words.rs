@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::{Explanation, Finding};
 use crate::types::status::PUT_BACK;
-use crate::types::{Incarnation, NodeId, RoleName, Standing, is_successor, slow_disk_remedy};
+use crate::types::{Incarnation, NodeId, RaftRole, Standing, is_successor, slow_disk_remedy};
 
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -107,11 +107,11 @@ impl fmt::Display for Finding {
             Finding::Stand { nodes, role, term } => {
                 let one = nodes.len() == 1;
                 match role {
-                    RoleName::PreCandidate => {
+                    RaftRole::PreCandidate => {
                         let (verb, who) = if one { ("asks", "it") } else { ("ask", "they") };
                         write!(f, "{} {verb} whether {who} would be elected after term {term}", and(nodes))
                     }
-                    RoleName::Candidate | RoleName::Follower | RoleName::Leader => {
+                    RaftRole::Candidate | RaftRole::Follower | RaftRole::Leader => {
                         let verb = if one { "stands" } else { "stand" };
                         write!(f, "{} {verb} for election in term {term}", and(nodes))
                     }

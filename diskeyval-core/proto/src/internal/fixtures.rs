@@ -15,8 +15,8 @@ use crate::kv::{
 use crate::testkit::id;
 use crate::types::{
     Batch, BatchResult, Cause, ClusterId, Content, EntryId, Genesis, Incarnation, Index, LeaseAction,
-    LeaseId, MemberStatus, Membership, NodeId, Op, OpResult, Owner, Part, Payload, Position, Refusal,
-    RoleName, Seat, Standing, Status, StorageKind, Term, Update, Versioned, Write,
+    LeaseId, MemberRole, MemberStatus, Membership, NodeId, Op, OpResult, Owner, Payload, Position, RaftRole,
+    Refusal, Seat, Standing, Status, StorageKind, Term, Update, Versioned, Write,
 };
 
 /// Begins, changes or ends the journal of a state.
@@ -149,7 +149,7 @@ pub(crate) fn life(number: u128) -> Incarnation {
 pub fn node(number: usize) -> Status {
     let leads = number == 1;
     let member = |(seat, name): (u128, &&str)| MemberStatus {
-        part: Part::Voter,
+        part: MemberRole::Voter,
         node_id: id(name),
         address: "127.0.0.1:1".into(),
         seat: Some(life(seat)),
@@ -172,7 +172,7 @@ pub fn node(number: usize) -> Status {
         incarnation: life(number as u128),
         cluster_id: Some(ClusterId(5)),
         standing: Standing::Member,
-        role: if leads { RoleName::Leader } else { RoleName::Follower },
+        role: if leads { RaftRole::Leader } else { RaftRole::Follower },
         term: Term(7),
         leader: Some(id("node-1")),
         last_index: Index(100),

@@ -27,7 +27,7 @@ use crate::raft::transfer::{Preference, TransferError};
 use crate::small::{SmallMap, SmallSet};
 pub(super) use crate::store::Record;
 use crate::store::gate::{Durable, Gate, Receipt};
-use crate::store::{Opening, Recalled, Store};
+use crate::store::{Opening, Recalled, Storage};
 use crate::types::Instant;
 use crate::types::{
     Entry, EntryId, Fault, Incarnation, Index, Metrics, NodeId, Payload, Settings, StorageKind, Term,
@@ -93,7 +93,7 @@ pub(super) struct LogStorage {
     /// The last entry that was read from the disk at the start, or the end of an installed snapshot.
     /// Truncation lowers it. Until this index is applied, the state may be older than before the restart.
     pub(super) last_restored: Index,
-    store: Store,
+    store: Storage,
     /// The claims whose writes are not durable yet.
     gate: Gate<Claim>,
 }
@@ -173,7 +173,7 @@ pub(super) enum Claim {
 
 impl Common {
     pub(super) fn new(settings: &Settings, incarnation: Incarnation, prng: Prng) -> Common {
-        let store = Store::new(settings.storage, settings.election_timeout);
+        let store = Storage::new(settings.storage, settings.election_timeout);
         let mut common = Common {
             id: settings.node_id.clone(),
             incarnation,
@@ -638,11 +638,11 @@ impl Raft {
         self.common.vote.candidate.as_ref()
     }
 
-    pub(crate) fn store(&self) -> &Store {
+    pub(crate) fn store(&self) -> &Storage {
         &self.common.disk.store
     }
 
-    pub(crate) fn store_mut(&mut self) -> &mut Store {
+    pub(crate) fn store_mut(&mut self) -> &mut Storage {
         &mut self.common.disk.store
     }
 

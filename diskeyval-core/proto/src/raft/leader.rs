@@ -19,7 +19,7 @@ use crate::raft::chains::Chains;
 use crate::raft::change::PendingChange;
 use crate::raft::check_quorum::KnownQuorum;
 use crate::raft::common::Common;
-use crate::raft::lease::Lease;
+use crate::raft::lease::ReadLease;
 use crate::raft::lost_entries::LostEntries;
 use crate::raft::message::{DurableMessage, Heartbeat, LeaderMessage};
 use crate::raft::narrow_links::is_receiving_report;
@@ -61,7 +61,7 @@ pub(super) struct Leader {
     /// The latest writes that depend on their predecessors (`chains.rs`).
     pub(super) chains: Chains,
     /// The time in which reads need no round.
-    pub(super) lease: Lease,
+    pub(super) lease: ReadLease,
     /// The last entry whose commit all followers are waiting for (`waiting_followers.rs`).
     pub(super) awaited_by_all: Index,
     /// When the postponed notifications of the commit index are sent (`commit_message.rs`).
@@ -115,7 +115,7 @@ impl Leader {
             known_quorum: None,
             rounds: Rounds::default(),
             chains: Chains::default(),
-            lease: Lease::new(common.settings.lease),
+            lease: ReadLease::new(common.settings.lease),
             awaited_by_all: Index(0),
             commit_messages_due_at: None,
             pacing: Pacing::default(),

@@ -21,7 +21,7 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::types::Instant;
 
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Lease {
+pub(super) struct ReadLease {
     /// How long a confirmed round is valid; `None` without leases.
     length: Option<Duration>,
     /// Rounds without a majority yet, and when each was first sent, the oldest first.
@@ -32,9 +32,9 @@ pub(super) struct Lease {
     since: Option<Instant>,
 }
 
-impl Lease {
-    pub(super) fn new(length: Option<Duration>) -> Lease {
-        Lease { length, unconfirmed: VecDeque::new(), last_round: 0, since: None }
+impl ReadLease {
+    pub(super) fn new(length: Option<Duration>) -> ReadLease {
+        ReadLease { length, unconfirmed: VecDeque::new(), last_round: 0, since: None }
     }
 
     /// Returns `true` if rounds have to be numbered, so that confirmations can extend the lease.
@@ -86,7 +86,7 @@ impl Lease {
 mod tests {
     use super::*;
 
-    impl Lease {
+    impl ReadLease {
         fn holds(&self, now: Instant) -> bool {
             self.until().is_some_and(|until| now < until)
         }
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn a_lease_starts_when_its_round_was_first_sent() {
-        let mut lease = Lease::new(Some(Duration::from_millis(270)));
+        let mut lease = ReadLease::new(Some(Duration::from_millis(270)));
         assert!(!lease.holds(at(0)));
         lease.on_round_sent(5, at(100));
         lease.on_round_sent(5, at(150));
@@ -118,7 +118,7 @@ mod tests {
     /// The first time of a round counts, even after it has become too old to extend the lease.
     #[test]
     fn a_repeated_round_counts_from_the_first_time() {
-        let mut lease = Lease::new(Some(Duration::from_millis(150)));
+        let mut lease = ReadLease::new(Some(Duration::from_millis(150)));
         for then in [5, 200, 250] {
             lease.on_round_sent(7, at(then));
         }
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn a_lease_ends_for_good_with_timeout_now() {
-        let mut lease = Lease::new(Some(Duration::from_millis(270)));
+        let mut lease = ReadLease::new(Some(Duration::from_millis(270)));
         lease.on_round_sent(1, at(0));
         lease.on_round_confirmed(1, at(10));
         assert!(lease.holds(at(20)));
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn without_the_option_there_is_no_lease() {
-        let mut lease = Lease::new(None);
+        let mut lease = ReadLease::new(None);
         lease.on_round_sent(1, at(0));
         lease.on_round_confirmed(1, at(10));
         assert!(!lease.holds(at(10)));

@@ -63,7 +63,7 @@ use crate::kv::Checkpoint;
 use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::types::{
-    Address, CloseReason, Deadline, EntryId, Fault, Incarnation, Index, Instant, NodeId, Payload, RoleName,
+    Address, CloseReason, Deadline, EntryId, Fault, Incarnation, Index, Instant, NodeId, Payload, RaftRole,
     Settings, Term, Timer,
 };
 
@@ -481,7 +481,7 @@ impl Raft {
 
     /// Returns role, term and last entry. While none of them changes, a turn only replicates, commits and
     /// acknowledges.
-    pub(crate) fn position(&self) -> (RoleName, Term, EntryId) {
+    pub(crate) fn position(&self) -> (RaftRole, Term, EntryId) {
         (self.role(), self.common.term, self.common.log.last())
     }
 

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use crate::raft::log::Log;
 use crate::raft::{Progress, Raft, Role};
-use crate::types::{Configuration, Incarnation, Index, Instant, Metrics, NodeId, RoleName, Term};
+use crate::types::{Configuration, Incarnation, Index, Instant, Metrics, NodeId, RaftRole, Term};
 
 impl Raft {
     pub(crate) fn term(&self) -> Term {
@@ -15,12 +15,12 @@ impl Raft {
         self.common.leader.as_ref()
     }
 
-    pub(crate) fn role(&self) -> RoleName {
+    pub(crate) fn role(&self) -> RaftRole {
         match &self.role {
-            Role::Follower => RoleName::Follower,
-            Role::Candidate(candidate) if candidate.is_pre() => RoleName::PreCandidate,
-            Role::Candidate(_) => RoleName::Candidate,
-            Role::Leader(_) => RoleName::Leader,
+            Role::Follower => RaftRole::Follower,
+            Role::Candidate(candidate) if candidate.is_pre() => RaftRole::PreCandidate,
+            Role::Candidate(_) => RaftRole::Candidate,
+            Role::Leader(_) => RaftRole::Leader,
         }
     }
 

@@ -70,7 +70,7 @@ fn a_leader_steps_down_on_an_append_of_a_higher_term() {
     let received =
         raft.receive(&id("b"), Received::LeaderMessage(LeaderMessage::Append(append), alloc::vec![]));
     assert_eq!(received, Ok(()));
-    assert_eq!((raft.role(), raft.leader(), raft.term()), (RoleName::Follower, Some(&id("b")), Term(2)));
+    assert_eq!((raft.role(), raft.leader(), raft.term()), (RaftRole::Follower, Some(&id("b")), Term(2)));
 }
 
 /// Any node certificate is enough for such a claim. A leader cannot have missed that its members were
@@ -100,7 +100,7 @@ fn a_leader_ignores_non_members_that_claim_a_newer_configuration() {
         Received::DurableMessage(DurableMessage::VoteRequest(request)),
     ] {
         assert_eq!(raft.receive(&id("stranger"), message), Ok(()));
-        assert_eq!((raft.role(), raft.term()), (RoleName::Leader, Term(1)));
+        assert_eq!((raft.role(), raft.term()), (RaftRole::Leader, Term(1)));
     }
 }
 

@@ -31,7 +31,7 @@ use crate::prng::Seed;
 use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::small::SmallMap;
 use crate::transport::{ClientMessage, ClientTag, Failure, Frame};
-use crate::types::{Instant, NodeId, RoleName, Settings, Status, Term};
+use crate::types::{Instant, NodeId, RaftRole, Settings, Status, Term};
 
 /// The time between two statuses, and the minimum after a change.
 const STATUS_INTERVAL: Micros = 1_000_000;
@@ -83,7 +83,7 @@ pub struct FlightRecorder {
     /// How long the first request of this turn has waited for it.
     queued: Micros,
     /// Role, term and leader as they were last noted.
-    role: Option<(RoleName, Term, Option<NodeId>)>,
+    role: Option<(RaftRole, Term, Option<NodeId>)>,
     commit: u64,
     /// When the node lost its leader, until that raises an alarm.
     leaderless_since: Option<Micros>,
@@ -304,7 +304,7 @@ impl FlightRecorder {
     }
 
     #[cold]
-    fn role_changed(&mut self, role: RoleName, term: Term, leader: Option<NodeId>) {
+    fn role_changed(&mut self, role: RaftRole, term: Term, leader: Option<NodeId>) {
         let former = self.role.replace((role, term, leader.clone()));
         if leader.is_some() {
             self.leaderless_since = None;

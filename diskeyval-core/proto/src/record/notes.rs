@@ -12,7 +12,7 @@ use super::StatusNote;
 use super::frames::FrameHead;
 use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::transport::{Frame, Service};
-use crate::types::{NodeId, RoleName, StoredRole, Term};
+use crate::types::{NodeId, RaftRole, StoredRole, Term};
 
 /// An event in a turn.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,7 +32,7 @@ pub enum Note {
     Role {
         /// The role of this node.
         #[serde(with = "StoredRole")]
-        role: RoleName,
+        role: RaftRole,
         /// Its term.
         term: Term,
         /// The leader that it knows.

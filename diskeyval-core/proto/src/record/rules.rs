@@ -18,7 +18,7 @@ use crate::raft::{DurableMessage, LeaderMessage, Raft, Received};
 use crate::small::SmallMap;
 use crate::transport::Frame;
 use crate::types::{
-    ClusterId, Configuration, EntryId, Index, Instant, NodeId, OpId, RoleName, Seat, Settings, StorageKind,
+    ClusterId, Configuration, EntryId, Index, Instant, NodeId, OpId, RaftRole, Seat, Settings, StorageKind,
     Term, Ticket,
 };
 
@@ -57,7 +57,7 @@ impl fmt::Display for Broken {
 #[derive(Clone, Debug)]
 struct State {
     cluster: Option<ClusterId>,
-    role: RoleName,
+    role: RaftRole,
     term: Term,
     vote: Option<NodeId>,
     last: EntryId,
@@ -173,15 +173,15 @@ impl Rules {
             }
         };
         let (term, commit) = (now.term, now.commit);
-        let led = before.role == RoleName::Leader;
-        if now.role == RoleName::Leader && !(led && before.term == term) {
+        let led = before.role == RaftRole::Leader;
+        if now.role == RaftRole::Leader && !(led && before.term == term) {
             let has_voted = |id: &NodeId| *id == self.own || observed.votes.get(id) == Some(&term);
             require!(
                 has_majority(&has_voted),
                 "S1",
                 "it leads in term {term} without the votes of a majority"
             );
-        } else if now.role == RoleName::Leader && commit > before.commit {
+        } else if now.role == RaftRole::Leader && commit > before.commit {
             let is_own = now.commit_term.is_none_or(|of_entry| of_entry == term);
             require!(
                 is_own,
@@ -197,7 +197,7 @@ impl Rules {
                 "S9",
                 "it commits {commit} in term {term}, which no majority has durably"
             );
-        } else if !led && now.role != RoleName::Leader && commit > before.commit {
+        } else if !led && now.role != RaftRole::Leader && commit > before.commit {
             require!(
                 commit <= observed.leader_commit,
                 "S7",
@@ -226,7 +226,7 @@ fn check_steps(raft: &Raft, before: &State, now: &State) -> Result<(), Broken> {
     let is_kept = |index, term| index < raft.log().base().index || raft.log().term(index) == Some(term);
     let is_committed_kept = before.commit_term.is_none_or(|term| is_kept(before.commit, term));
     require!(is_committed_kept, "S7", "it replaces the committed entry {}", before.commit);
-    if before.role == RoleName::Leader && before.term == term {
+    if before.role == RaftRole::Leader && before.term == term {
         require!(
             is_kept(before.last.index, before.last.term),
             "S6",

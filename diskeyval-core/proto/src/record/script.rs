@@ -17,7 +17,7 @@ use crate::identity::Identity;
 use crate::io::{DiskOp, Effect, Input};
 use crate::raft::{DurableMessage, LeaderMessage, Raft, Received};
 use crate::transport::{Frame, FrameDecoder};
-use crate::types::{ConnId, EntryId, Index, Instant, MAX_FRAME, NodeId, OpId, RoleName, StorageKind, Term};
+use crate::types::{ConnId, EntryId, Index, Instant, MAX_FRAME, NodeId, OpId, RaftRole, StorageKind, Term};
 
 /// The command `alone` leaves a node with a log up to this index, in term 1.
 pub(crate) const ALONE_UP_TO: u64 = 100;
@@ -120,12 +120,12 @@ impl Script {
         script.push_line("alone n1".into());
         script.set_up(raft, &settings.node_id);
         match raft.role() {
-            RoleName::Follower | RoleName::Leader => script.passed = silence.min(settings.election_timeout),
-            RoleName::PreCandidate => {
+            RaftRole::Follower | RaftRole::Leader => script.passed = silence.min(settings.election_timeout),
+            RaftRole::PreCandidate => {
                 script.passed = settings.election_timeout;
                 script.push_line("time-out n1".into());
             }
-            RoleName::Candidate => {}
+            RaftRole::Candidate => {}
         }
         script.pass_time();
         script.lines.extend(script.is_released.then(|| LOSE_LEADER.into()));
@@ -323,7 +323,7 @@ impl Recorder for Writer {
         }
         // A released follower asks for pre-votes by itself.
         if core::mem::replace(&mut script.pre_votes, pre_votes) < pre_votes
-            && raft.role() != RoleName::Follower
+            && raft.role() != RaftRole::Follower
         {
             script.push_line("time-out n1".into());
         }

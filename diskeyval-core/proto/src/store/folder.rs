@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use super::{Opening, Origin, Record, Store};
+use super::{Opening, Origin, Record, Storage};
 pub(crate) use crate::testkit::Directory as Folder;
 use crate::testkit::id;
 use crate::types::{Incarnation, Settings, StorageKind};
@@ -45,9 +45,9 @@ impl Folder {
 
     /// Opens the existing storage, or creates it. `idle` is the time without writes after which the log is
     /// sealed.
-    pub(crate) fn open(&mut self, origin: Origin, idle: Duration) -> Store {
+    pub(crate) fn open(&mut self, origin: Origin, idle: Duration) -> Storage {
         let mut opening = Opening::new(origin);
-        let mut store = Store::new(StorageKind::Disk, idle);
+        let mut store = Storage::new(StorageKind::Disk, idle);
         while store.open(&mut opening).is_none() {
             for (op, what) in opening.take_ops() {
                 opening.done(op, self.perform(&what)).expect("a good directory");
@@ -57,7 +57,7 @@ impl Folder {
     }
 
     /// Carries out all operations of a store.
-    pub(crate) fn settle(&mut self, store: &mut Store) {
+    pub(crate) fn settle(&mut self, store: &mut Storage) {
         loop {
             let ops = store.take_ops();
             if ops.is_empty() {

@@ -22,7 +22,7 @@ use bytes::Bytes;
 
 use super::folder::Folder;
 use super::opening::{Opening, Origin, Recalled};
-use super::{Record, Store, snapshot, superblock};
+use super::{Record, Storage, snapshot, superblock};
 use crate::io::DiskOp;
 use crate::kv::{BackupReader, BackupStream, Decoder, Encoder, Machine, Snapshot};
 use crate::offline;
@@ -127,7 +127,7 @@ fn written() -> Folder {
 /// Opens the directory as a start does. Returns what was found, and the decoder of the snapshot.
 fn recall(folder: &mut Folder) -> (Recalled, Decoder) {
     let mut opening = Opening::new(Origin { incarnation: Incarnation(0), salt: 0, ..origin() });
-    let mut store = Store::new(StorageKind::Disk, Duration::MAX);
+    let mut store = Storage::new(StorageKind::Disk, Duration::MAX);
     let mut decoder = Decoder::default();
     loop {
         if let Some(recalled) = store.open(&mut opening) {

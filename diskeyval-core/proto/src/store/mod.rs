@@ -79,7 +79,7 @@ pub enum Record {
 
 /// The storage of a node.
 #[derive(Clone, Debug, Hash)]
-pub(crate) struct Store {
+pub(crate) struct Storage {
     ledger: Ledger,
     /// `None` in memory mode, and before the directory is open.
     wal: Option<alloc::boxed::Box<Wal>>,
@@ -93,9 +93,9 @@ pub(crate) struct Store {
     journal: Vec<Record>,
 }
 
-impl Store {
-    pub(crate) fn new(kind: StorageKind, idle: Duration) -> Store {
-        Store {
+impl Storage {
+    pub(crate) fn new(kind: StorageKind, idle: Duration) -> Storage {
+        Storage {
             ledger: Ledger::default(),
             wal: None,
             kind,
@@ -161,7 +161,7 @@ impl Store {
         self.journal.clear();
     }
 
-    /// Returns the next time at which [`wake`](Store::wake) is needed.
+    /// Returns the next time at which [`wake`](Storage::wake) is needed.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.wal.as_ref()?.deadline(self.idle)
     }
@@ -300,7 +300,7 @@ impl Store {
     }
 
     /// Writes the next piece of the snapshot, which must not be larger than
-    /// [`snapshot_room`](Store::snapshot_room).
+    /// [`snapshot_room`](Storage::snapshot_room).
     pub(crate) fn push_snapshot(&mut self, piece: Bytes) {
         if let Some(wal) = &mut self.wal {
             wal.push_snapshot(piece);
@@ -342,7 +342,7 @@ impl Store {
 
 /// Access for simulators.
 #[cfg(any(test, feature = "inspect"))]
-impl Store {
+impl Storage {
     /// Returns the records of this turn.
     pub(crate) fn journal(&self) -> &[Record] {
         &self.journal
@@ -362,7 +362,7 @@ mod tests {
 
     #[test]
     fn in_memory_a_write_is_durable_at_once() {
-        let mut store = Store::new(StorageKind::Memory, Duration::ZERO);
+        let mut store = Storage::new(StorageKind::Memory, Duration::ZERO);
         let mut gate = Gate::default();
         let mut copied = false;
         let receipt = store.record(|| {

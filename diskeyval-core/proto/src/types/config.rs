@@ -105,9 +105,9 @@ pub struct Config {
     #[serde(default, skip_serializing_if = "is_false")]
     pub alone: bool,
     /// A secret from which the node derives its certificates, in place of `tls` or `tls_files`. Default: none.
-    #[serde(rename = "secret", default, skip_serializing_if = "Option::is_none")]
-    pub tls_from: Option<Secret>,
-    /// Certificate, private key and CA certificates as PEM text. Adapters need this, `tls_files` or `tls_from`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<Secret>,
+    /// Certificate, private key and CA certificates as PEM text. Adapters need this, `tls_files` or `secret`.
     #[serde(default)]
     pub tls: Option<Tls>,
     /// Files with certificate, private key and CA certificates. Adapters reload them when they change.
@@ -307,7 +307,7 @@ impl Config {
             peers: Vec::new(),
             discovery: None,
             alone: false,
-            tls_from: None,
+            secret: None,
             tls: None,
             tls_files: None,
             cluster: default::cluster(),
@@ -451,7 +451,7 @@ impl Config {
             let why = "it is given both as text (`tls`) and as a file (`tlsFiles`): give one of them".into();
             return Err(ConfigError::BadTls { part: "cert", why });
         }
-        secret::check_alone(self.tls_from.as_ref(), self.tls.is_some() || self.tls_files.is_some())?;
+        secret::check_alone(self.secret.as_ref(), self.tls.is_some() || self.tls_files.is_some())?;
         self.discovery.iter().try_for_each(|discovery| discovery.check(self))?;
         let limits = self.limits.with_room_for_largest_write();
         limits.check()?;

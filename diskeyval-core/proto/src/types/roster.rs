@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{MemberStatus, NodeId, Part, Status, is_zone};
+use super::{MemberRole, MemberStatus, NodeId, Status, is_zone};
 use crate::bounded::bounded;
 
 const MAX_SECRETS: usize = 4;
@@ -42,7 +42,7 @@ impl Description {
         let Description { host_name, zone, version, address, secrets } = self;
         MemberStatus {
             node_id,
-            part: Part::Stranger,
+            part: MemberRole::Stranger,
             address,
             seat: None,
             linked: true,

@@ -29,7 +29,7 @@ pub struct Status {
     /// State of the node: whether it is an admitted member, and if not, why.
     pub standing: Standing,
     /// Raft role of the node.
-    pub role: RoleName,
+    pub role: RaftRole,
     /// Its present term.
     pub term: Term,
     /// Leader of this term, if the node knows one.
@@ -132,7 +132,7 @@ fn is_zero(bytes: &usize) -> bool {
 impl Status {
     /// Returns the members, and then the observers.
     pub(crate) fn replicas(&self) -> impl Iterator<Item = &MemberStatus> {
-        self.members.iter().filter(|member| member.part != Part::Stranger).chain(&self.observers)
+        self.members.iter().filter(|member| member.part != MemberRole::Stranger).chain(&self.observers)
     }
 
     /// Puts a problem of the machine before the present one. That of a slow disk is a kind of its own, which `latencies` keeps.
@@ -146,7 +146,7 @@ impl Status {
 
     /// Returns the quota of the cluster in bytes, and the member that has it: the least quota that this node knows.
     pub fn quota(&self) -> Option<(usize, &NodeId)> {
-        let members = self.members.iter().filter(|member| member.part != Part::Stranger);
+        let members = self.members.iter().filter(|member| member.part != MemberRole::Stranger);
         members.filter_map(|member| Some((member.quota_bytes?, &member.node_id))).min()
     }
 }
@@ -216,7 +216,7 @@ pub enum Standing {
 /// Raft role of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub enum RoleName {
+pub enum RaftRole {
     /// Follows a leader, or waits for one.
     Follower,
     /// Runs a pre-vote: asks whether it would win an election.
@@ -227,33 +227,32 @@ pub enum RoleName {
     Leader,
 }
 
-impl fmt::Display for RoleName {
+impl fmt::Display for RaftRole {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            RoleName::Follower => "follower",
-            RoleName::PreCandidate => "pre-candidate",
-            RoleName::Candidate => "candidate",
-            RoleName::Leader => "leader",
+            RaftRole::Follower => "follower",
+            RaftRole::PreCandidate => "pre-candidate",
+            RaftRole::Candidate => "candidate",
+            RaftRole::Leader => "leader",
         })
     }
 }
 
 /// Role of a member in the membership.
-#[doc(alias = "MemberRole")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
-pub enum Part {
+pub enum MemberRole {
     /// Votes and counts for the majority.
     Voter,
     /// New voter during a membership change (joint consensus). It votes, and counts for the majority of the
     /// new voters.
-    #[doc(alias = "incoming")]
-    Coming,
+    #[serde(rename = "coming")]
+    Incoming,
     /// Old voter that a membership change removes (joint consensus). It votes, and counts for the majority of
     /// the old voters.
-    #[doc(alias = "outgoing")]
-    Going,
+    #[serde(rename = "going")]
+    Outgoing,
     /// Receives all data and does not vote.
     Learner,
     /// Not a member, as far as this node knows.
@@ -261,21 +260,21 @@ pub enum Part {
     Stranger,
 }
 
-impl Part {
+impl MemberRole {
     /// Returns `true` if the member votes: a voter, or a new or old voter during a change.
     pub fn votes(self) -> bool {
-        matches!(self, Part::Voter | Part::Coming | Part::Going)
+        matches!(self, MemberRole::Voter | MemberRole::Incoming | MemberRole::Outgoing)
     }
 }
 
-impl fmt::Display for Part {
+impl fmt::Display for MemberRole {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Part::Voter => "voter",
-            Part::Coming => "coming",
-            Part::Going => "going",
-            Part::Learner => "learner",
-            Part::Stranger => "stranger",
+            MemberRole::Voter => "voter",
+            MemberRole::Incoming => "coming",
+            MemberRole::Outgoing => "going",
+            MemberRole::Learner => "learner",
+            MemberRole::Stranger => "stranger",
         })
     }
 }
@@ -288,7 +287,7 @@ pub struct MemberStatus {
     /// Id of the member.
     pub node_id: NodeId,
     /// Its role in the membership.
-    pub part: Part,
+    pub part: MemberRole,
     /// Address of the member in the membership, or else the address at which this node dials it. Empty if
     /// this node knows none and waits for a connection from the member.
     pub address: String,

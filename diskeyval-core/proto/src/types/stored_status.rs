@@ -9,8 +9,8 @@ use core::time::Duration;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::types::{
-    Certificates, ClusterId, Description, DiscoveryStatus, Incarnation, Index, Latencies, MemberStatus,
-    NodeId, Part, RevisionAges, RoleName, SlowDisks, Standing, Status, Term,
+    Certificates, ClusterId, Description, DiscoveryStatus, Incarnation, Index, Latencies, MemberRole,
+    MemberStatus, NodeId, RaftRole, RevisionAges, SlowDisks, Standing, Status, Term,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -22,7 +22,7 @@ pub(crate) struct StoredStatus {
     #[serde(with = "StoredStanding")]
     standing: Standing,
     #[serde(with = "StoredRole")]
-    role: RoleName,
+    role: RaftRole,
     term: Term,
     leader: Option<NodeId>,
     last_index: Index,
@@ -88,7 +88,7 @@ enum StoredStanding {
 }
 
 #[derive(Serialize, Deserialize)]
-#[serde(remote = "RoleName")]
+#[serde(remote = "RaftRole")]
 pub(crate) enum StoredRole {
     Follower,
     PreCandidate,
@@ -97,11 +97,11 @@ pub(crate) enum StoredRole {
 }
 
 #[derive(Serialize, Deserialize)]
-#[serde(remote = "Part")]
+#[serde(remote = "MemberRole")]
 enum StoredPart {
     Voter,
-    Coming,
-    Going,
+    Incoming,
+    Outgoing,
     Learner,
     Stranger,
 }
@@ -111,7 +111,7 @@ enum StoredPart {
 struct StoredMember {
     node_id: NodeId,
     #[serde(with = "StoredPart")]
-    part: Part,
+    part: MemberRole,
     address: String,
     seat: Option<Incarnation>,
     linked: bool,

@@ -72,7 +72,7 @@ fn config(args: &ClientArgs) -> Result<ClientConfig, Failure> {
         match (secret(&args.secret_file, &args.secret)?, &args.certs, &args.cert, &args.key, &args.ca) {
             (Some(secret), ..) => {
                 let mut config = named(args.name.as_deref().unwrap_or("admin"))?;
-                config.tls_from = Some(secret);
+                config.secret = Some(secret);
                 config
             }
             (None, Some(dir), ..) => {

@@ -151,7 +151,7 @@ pub(crate) fn assemble(args: &NodeArgs, variables: &Variables) -> Result<Config,
         options::use_certificates(&mut config, dir);
         check_certificates(&config, dir)?;
     }
-    if config.tls.is_none() && config.tls_files.is_none() && config.tls_from.is_none() {
+    if config.tls.is_none() && config.tls_files.is_none() && config.secret.is_none() {
         return Err(Failure::input(
             "there are no certificates: give a secret as --secret-file, or their directory as --certs",
         ));

@@ -33,7 +33,7 @@ pub(crate) fn expand_all(config: &mut Config) -> Result<(), String> {
     if let Some(files) = &mut config.tls_files {
         paths.extend([&mut files.cert, &mut files.key, &mut files.ca].map(Some));
     }
-    if let Some(Secret::File(file)) = &mut config.tls_from {
+    if let Some(Secret::File(file)) = &mut config.secret {
         paths.push(Some(file));
     }
     if let Some(redis) = &mut config.redis {

@@ -50,7 +50,7 @@ struct Search {
     musts: Vec<Step>,
     /// The unplaced ones, as a linked list: `links[i]` are the neighbours of `i`, with `musts.len()` as the
     /// head.
-    links: Vec<Link>,
+    links: Vec<Neighbours>,
     left: usize,
     /// The steps that may be placed or left out.
     groups: Vec<Group>,
@@ -70,7 +70,7 @@ struct Search {
 }
 
 #[derive(Clone, Copy)]
-struct Link {
+struct Neighbours {
     before: u32,
     after: u32,
 }
@@ -159,7 +159,7 @@ impl Search {
         }
 
         let ring = short(musts.len() + 1);
-        let link = |i| Link { before: (i + ring - 1) % ring, after: (i + 1) % ring };
+        let link = |i| Neighbours { before: (i + ring - 1) % ring, after: (i + 1) % ring };
         Some(Search {
             links: (0..ring).map(link).collect(),
             left: musts.len(),
@@ -349,7 +349,7 @@ impl Search {
     fn place(&mut self, what: Placed) {
         let kind = match what {
             Placed::Must(at) => {
-                let Link { before, after } = self.links[at as usize];
+                let Neighbours { before, after } = self.links[at as usize];
                 self.links[before as usize].after = after;
                 self.links[after as usize].before = before;
                 self.left -= 1;
@@ -374,7 +374,7 @@ impl Search {
         let Some(what) = self.trail.pop() else { return };
         let kind = match what {
             Placed::Must(at) => {
-                let Link { before, after } = self.links[at as usize];
+                let Neighbours { before, after } = self.links[at as usize];
                 self.links[before as usize].after = at;
                 self.links[after as usize].before = at;
                 self.left += 1;

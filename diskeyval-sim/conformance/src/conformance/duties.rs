@@ -18,7 +18,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use diskeyval_core::host::{Handle, wait};
-use diskeyval_core::{Config, NodeId, Part};
+use diskeyval_core::{Config, MemberRole, NodeId};
 
 use super::{Adapter, Node, runner};
 use crate::processes::free_address;
@@ -118,7 +118,7 @@ impl Running {
     /// Returns the ports of the voters, in order.
     fn voters(&self) -> Vec<u16> {
         let members = wait(self.handle.status()).map(|status| status.members).unwrap_or_default();
-        let voters = members.iter().filter(|member| member.part == Part::Voter);
+        let voters = members.iter().filter(|member| member.part == MemberRole::Voter);
         let mut ports: Vec<u16> =
             voters.filter_map(|member| member.address.rsplit_once(':')?.1.parse().ok()).collect();
         ports.sort_unstable();

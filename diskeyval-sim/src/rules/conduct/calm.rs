@@ -7,7 +7,7 @@
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use diskeyval_core::{Event, Instant, RoleName, Term};
+use diskeyval_core::{Event, Instant, RaftRole, Term};
 use diskeyval_proto::inspect::Members;
 
 use crate::trace::observe::Turn;
@@ -93,7 +93,7 @@ impl Calm {
             // A copy for a learner may begin.
             this.next_delay = Some(self.election_timeout * COPY_TIMEOUTS);
         }
-        if turn.vitals.role == RoleName::Leader
+        if turn.vitals.role == RaftRole::Leader
             && let Some((at, term)) = this.led.replace((turn.clock, turn.vitals.term))
             && term < turn.vitals.term
             && turn.clock.since(at) <= self.election_timeout * (MAX_PATIENCE + 1)

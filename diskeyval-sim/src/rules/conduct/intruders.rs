@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::{Engine, Instant, RoleName, Term};
+use diskeyval_core::{Engine, Instant, RaftRole, Term};
 use diskeyval_proto::inspect::{Ear, Vitals};
 
 use super::Checked;
@@ -112,7 +112,7 @@ impl Intruders {
         mut other_terms: impl Iterator<Item = Term>,
     ) -> Checked {
         let term = engine.vitals().term;
-        let has_leapt = former.role == RoleName::Leader && term.0 >= former.term.0 + Intruders::LEAP;
+        let has_leapt = former.role == RaftRole::Leader && term.0 >= former.term.0 + Intruders::LEAP;
         if has_leapt
             && engine.metrics().quorum_lost == quorums_lost
             && self.former_term < term

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Instant, NodeId, RoleName, Term};
+use diskeyval_core::{Instant, NodeId, RaftRole, Term};
 use diskeyval_proto::inspect::Members;
 
 use super::{Checked, MAX_PATIENCE};
@@ -62,7 +62,7 @@ impl Leaders {
             this.last_contact.resize(this.last_contact.len().max(from + 1), None);
             this.last_contact[from] = Some(turn.clock);
         }
-        let leads = turn.vitals.role == RoleName::Leader;
+        let leads = turn.vitals.role == RaftRole::Leader;
         let has_stepped_down = this.leads_since.is_some() && !leads && this.term == turn.vitals.term;
         this.term = turn.vitals.term;
         if has_stepped_down {

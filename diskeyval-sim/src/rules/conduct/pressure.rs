@@ -4,7 +4,7 @@ use core::hash::{Hash, Hasher};
 use core::time::Duration;
 use std::collections::BTreeSet;
 
-use diskeyval_core::{Answer, Error, Index, Limits, Refusal, RoleName, Term};
+use diskeyval_core::{Answer, Error, Index, Limits, RaftRole, Refusal, Term};
 use diskeyval_proto::Record;
 use diskeyval_proto::inspect::{Claim, Word};
 
@@ -91,7 +91,7 @@ impl Pressure {
         if turn.answers.iter().any(|(_, answer)| is_too_slow(answer)) {
             self.call_failed(turn.at);
         }
-        if turn.vitals.role == RoleName::Leader {
+        if turn.vitals.role == RaftRole::Leader {
             let size =
                 |record: &Record| if let Record::Entry { bytes, .. } = record { bytes.len() } else { 0 };
             self.written += turn.records.iter().map(size).sum::<usize>();

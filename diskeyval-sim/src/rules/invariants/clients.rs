@@ -22,14 +22,14 @@ use diskeyval_proto::inspect::What;
 
 use super::facts::Comparisons;
 use super::findings::Findings;
-use super::store::{Expired, Sent, Store, Told, WriteId, id_of, is_without_effect};
+use super::store::{Expired, Sent, StoreModel, Told, WriteId, id_of, is_without_effect};
 use crate::trace::notes::name;
 use views::read_again;
 
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Clients {
     names: Vec<NodeId>,
-    pub(crate) store: Store,
+    pub(crate) store: StoreModel,
     pending: BTreeMap<Ticket, Pending>,
     questions: u64,
     /// Writes of each node with an unknown outcome, by request number.
@@ -113,7 +113,7 @@ impl Clients {
     pub(crate) fn new(names: &[NodeId]) -> Clients {
         Clients {
             names: names.to_vec(),
-            store: Store::default(),
+            store: StoreModel::default(),
             pending: BTreeMap::new(),
             questions: 0,
             unknown_outcomes: vec![BTreeMap::new(); names.len()],
@@ -143,7 +143,7 @@ impl Clients {
     ) -> Clients {
         let unborn = vec![Life::default(); self.lives.len()];
         let mut next = Clients {
-            store: Store::default(),
+            store: StoreModel::default(),
             pending: BTreeMap::new(),
             lives: unborn,
             outside: outside::Outside::default(),

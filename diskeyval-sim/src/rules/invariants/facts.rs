@@ -22,7 +22,7 @@ mod words;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use diskeyval_core::{EntryId, Incarnation, Index, NodeId, RoleName, Term};
+use diskeyval_core::{EntryId, Incarnation, Index, NodeId, RaftRole, Term};
 use diskeyval_proto::Record;
 use diskeyval_proto::inspect::Vitals;
 
@@ -154,7 +154,7 @@ struct Node {
 }
 
 const UNBORN: Vitals = Vitals {
-    role: RoleName::Follower,
+    role: RaftRole::Follower,
     term: Term(0),
     last: EntryId { index: Index(0), term: Term(0) },
     commit: Index(0),
@@ -530,7 +530,7 @@ impl Facts {
                 )
             });
         }
-        if vitals.role == RoleName::Leader && vitals.term.0 == now.term {
+        if vitals.role == RaftRole::Leader && vitals.term.0 == now.term {
             self.leads(at, findings);
         }
         if vitals.commit > before.commit {

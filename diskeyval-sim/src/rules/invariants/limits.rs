@@ -1,6 +1,6 @@
 //! V7: after every step, a node holds no more than its limits allow.
 
-use diskeyval_core::{Limits, RoleName};
+use diskeyval_core::{Limits, RaftRole};
 use diskeyval_proto::Record;
 use diskeyval_proto::inspect::{Belief, Burden, Said, Vitals, What};
 
@@ -92,7 +92,7 @@ impl Caps {
         let term = vitals.term.0;
         let present = Leadership { term, log: burden.log, uncommitted: burden.uncommitted };
         let former = self.leaderships[node].replace(present).filter(|leadership| leadership.term == term);
-        if vitals.role != RoleName::Leader {
+        if vitals.role != RaftRole::Leader {
             self.leaderships[node] = None;
         } else if let Some(former) = former {
             let held = [
@@ -116,7 +116,7 @@ impl Caps {
     /// Checks that a leader refuses client writes while its disk has no space for them.
     pub(crate) fn check_disk(&mut self, turn: &Turn<'_>, full: bool, findings: &mut Findings) {
         let was_full = core::mem::replace(&mut self.full[turn.node], full);
-        if !full || !was_full || turn.vitals.role != RoleName::Leader {
+        if !full || !was_full || turn.vitals.role != RaftRole::Leader {
             return;
         }
         let is_write = |record: &&Record| match record {
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
     use diskeyval_core::{EntryId, Index, Term};
 
-    fn broken(burden: Burden, role: RoleName) -> bool {
+    fn broken(burden: Burden, role: RaftRole) -> bool {
         let mut limits = Limits::default();
         (limits.log_bytes, limits.max_writes, limits.max_reads) = (10_000, 4, 5);
         (limits.send_buffer, limits.max_value, limits.max_uncommitted) = (1_000, 10, 5_000);
@@ -162,11 +162,11 @@ mod tests {
     #[test]
     fn every_exceeded_limit_is_found() {
         let nothing = Burden::default();
-        let role = RoleName::Leader;
+        let role = RaftRole::Leader;
         assert!(!broken(Burden { log: 10_000, unsent: 1_000, writes: 4, reads: 5, ..nothing }, role));
         assert!(broken(Burden { log: 15_000, ..nothing }, role));
-        assert!(!broken(Burden { log: 15_000, ..nothing }, RoleName::Follower));
-        assert!(broken(Burden { log: 30_000, ..nothing }, RoleName::Follower));
+        assert!(!broken(Burden { log: 15_000, ..nothing }, RaftRole::Follower));
+        assert!(broken(Burden { log: 30_000, ..nothing }, RaftRole::Follower));
         assert!(broken(Burden { unsent: 1_001, ..nothing }, role));
         assert!(broken(Burden { unread: 1 << 20, ..nothing }, role));
         assert!(broken(Burden { writes: 5, ..nothing }, role));
@@ -176,6 +176,6 @@ mod tests {
         assert!(broken(Burden { stuck: 1, ..nothing }, role));
         assert!(broken(Burden { outdated: 1, ..nothing }, role));
         assert!(broken(Burden { uncommitted: 10_000, ..nothing }, role));
-        assert!(!broken(Burden { uncommitted: 10_000, ..nothing }, RoleName::Follower));
+        assert!(!broken(Burden { uncommitted: 10_000, ..nothing }, RaftRole::Follower));
     }
 }

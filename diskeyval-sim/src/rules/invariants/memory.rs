@@ -6,7 +6,7 @@
 
 use core::hash::{Hash, Hasher};
 
-use diskeyval_core::{Engine, Event, Limits, Request, RoleName};
+use diskeyval_core::{Engine, Event, Limits, RaftRole, Request};
 use diskeyval_proto::inspect::Vitals;
 use diskeyval_proto::internal::EngineExt;
 
@@ -76,7 +76,7 @@ impl Memory {
     fn formula(&self, turn: &Turn<'_>, sizes: Sizes, limits: &Limits) -> [(&'static str, usize); 10] {
         let burden = turn.engine.burden();
         // A leader may send a snapshot to each follower, and any other node receives one.
-        let transfers = if turn.vitals.role == RoleName::Leader { turn.engine.beliefs().count() } else { 1 };
+        let transfers = if turn.vitals.role == RaftRole::Leader { turn.engine.beliefs().count() } else { 1 };
         [
             // The state, the snapshot that is being written, and its encoded form.
             ("data", 3 * sizes.peak),

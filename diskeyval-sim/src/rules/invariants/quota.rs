@@ -4,12 +4,12 @@
 //! phase checks the least one.
 
 use super::findings::Findings;
-use super::store::Store;
+use super::store::StoreModel;
 use crate::trace::notes::name;
 use crate::trace::observe::Turn;
 
 /// Checks the state after a committed entry. Times to live may take an eighth more than the quota.
-pub(super) fn check_state(store: &Store, quota: usize, findings: &mut Findings) {
+pub(super) fn check_state(store: &StoreModel, quota: usize, findings: &mut Findings) {
     let bytes = store.bytes_for_quota();
     if bytes > quota + quota / 8 {
         findings.broken("M2", || {
@@ -22,7 +22,7 @@ pub(super) fn check_state(store: &Store, quota: usize, findings: &mut Findings) 
 }
 
 /// Checks the count of a node that has just applied everything that is committed.
-pub(super) fn check_count(turn: &Turn<'_>, store: &Store, findings: &mut Findings) {
+pub(super) fn check_count(turn: &Turn<'_>, store: &StoreModel, findings: &mut Findings) {
     let (counted, bytes) = (turn.engine.status().state_bytes, store.bytes_for_quota());
     if counted != bytes {
         findings.broken("M2", || {

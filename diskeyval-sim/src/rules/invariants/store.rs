@@ -39,7 +39,7 @@ pub(crate) use sizes::Sizes;
 const WINDOW: u64 = 1 << 20;
 
 #[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct Store {
+pub(crate) struct StoreModel {
     applied: u64,
     /// All members, including learners.
     seats: Vec<(NodeId, Option<Incarnation>)>,
@@ -112,7 +112,7 @@ pub(crate) struct Decision {
     pub(crate) told: bool,
 }
 
-impl Store {
+impl StoreModel {
     /// Applies the next entry. Returns the write that took effect, if any.
     pub(crate) fn apply(&mut self, what: &What) -> Option<WriteId> {
         self.applied += 1;
@@ -419,8 +419,8 @@ mod tests {
     }
 
     /// Returns a store in which `n1` has opened the session 2.
-    pub(super) fn store() -> Store {
-        let mut store = Store::default();
+    pub(super) fn store() -> StoreModel {
+        let mut store = StoreModel::default();
         let n1 = NodeId::new("n1").expect("a good name");
         let seats = vec![(n1.clone(), Some(Incarnation(1)))];
         store.apply(&What::Genesis { cluster: diskeyval_core::ClusterId(1), seats });
@@ -428,7 +428,7 @@ mod tests {
         store
     }
 
-    fn write(store: &mut Store, seq: u64, floor: u64, command: Command) -> Option<Outcome> {
+    fn write(store: &mut StoreModel, seq: u64, floor: u64, command: Command) -> Option<Outcome> {
         store.apply(&What::Write { session: 2, seq, floor, command });
         let at = store.applied();
         store.decision(at).map(|decision| match &decision.outcome {

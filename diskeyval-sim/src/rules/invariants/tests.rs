@@ -407,7 +407,7 @@ fn word(bytes: Bytes) -> Word {
 fn falsified_behaviour_is_found() {
     assert_eq!(falsified(true, |_| {}), "none");
     assert_eq!(falsified(false, |_| {}), "none");
-    assert_eq!(falsified(false, |shown| shown.vitals.role = RoleName::Leader), "S1");
+    assert_eq!(falsified(false, |shown| shown.vitals.role = RaftRole::Leader), "S1");
     assert_eq!(falsified(false, |shown| shown.words.push((0, word(forge::vote(Term(9), false))))), "S2");
     assert_eq!(falsified(false, |shown| shown.words.push((0, word(forge::vote(Term(9), true))))), "none");
     assert_eq!(falsified(false, |shown| shown.words.push((0, word(forge::heartbeat(Term(1), 1))))), "S1");

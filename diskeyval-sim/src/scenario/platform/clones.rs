@@ -2,14 +2,14 @@
 
 use core::time::Duration;
 
-use diskeyval_core::Part;
+use diskeyval_core::MemberRole;
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::trace::observe::Violation;
 
 pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     platform.await_spread()?;
-    let voters = platform.shuffled(platform.in_role(Part::Voter));
+    let voters = platform.shuffled(platform.in_role(MemberRole::Voter));
     let &[original, other, ..] = &voters[..] else { return Err(platform.stuck("the leader stays")) };
     let (production, clone) = (platform.world.running(0), platform.world.copy_replica(original));
     production.iter().for_each(|replica| platform.restrict(*replica, Some(production.clone())));

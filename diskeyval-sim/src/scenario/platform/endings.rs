@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use diskeyval_core::host::Handle;
-use diskeyval_core::{Part, Request};
+use diskeyval_core::{MemberRole, Request};
 use diskeyval_host::simulation;
 use diskeyval_proto::internal::SmallSort;
 
@@ -26,7 +26,9 @@ impl Platform<'_, '_> {
     pub(super) fn expect_successors(&self, ended: &[usize]) -> Checked {
         let is_voter = |replica: &usize| {
             let status = self.status_of_leader(0);
-            status.is_some_and(|it| members(&it, |part| part == Part::Voter).contains(&self.id_of(*replica)))
+            status.is_some_and(|it| {
+                members(&it, |part| part == MemberRole::Voter).contains(&self.id_of(*replica))
+            })
         };
         if !self.world.has_had_faults() && ended.iter().any(is_voter) {
             return Err(
@@ -47,7 +49,7 @@ pub(super) fn eviction(platform: &mut Platform<'_, '_>) -> Checked {
         true => platform.shuffled(all),
         false => {
             platform.expect_no_pause();
-            platform.shuffled(platform.in_role(Part::Voter)).into_iter().take(2).collect()
+            platform.shuffled(platform.in_role(MemberRole::Voter)).into_iter().take(2).collect()
         }
     };
     platform.world.cue_steps();
@@ -66,7 +68,7 @@ pub(super) fn eviction(platform: &mut Platform<'_, '_>) -> Checked {
 
 /// A voter ends just after a listed replica has started. The leader has not probed that yet, and must do so first.
 fn successor_starts_just_in_time(platform: &mut Platform<'_, '_>) -> Checked {
-    let (voters, new) = (platform.shuffled(platform.in_role(Part::Voter)), platform.create());
+    let (voters, new) = (platform.shuffled(platform.in_role(MemberRole::Voter)), platform.create());
     let &[voter, ..] = &voters[..] else { return Err(platform.stuck("the leader stays")) };
     platform.run_for(SECOND * 2)?;
     platform.pause(SECOND)?;
@@ -108,7 +110,7 @@ fn below_the_voters(platform: &mut Platform<'_, '_>) -> Checked {
 /// All but three replicas end, voters first, while the network drops out for up to 3 s.
 fn with_a_hiccup(platform: &mut Platform<'_, '_>) -> Checked {
     let all = platform.found(platform.replicas(VOTERS + 2))?;
-    let (mut all, voters) = (platform.shuffled(all), platform.in_role(Part::Voter));
+    let (mut all, voters) = (platform.shuffled(all), platform.in_role(MemberRole::Voter));
     all.small_sort_by_key(|replica| voters.contains(replica));
     platform.world.cue_steps();
     let span = SECOND + platform.span(SECOND * 2);
@@ -125,7 +127,7 @@ fn through_zero(platform: &mut Platform<'_, '_>) -> Checked {
     platform.add(platform.replicas(VOTERS + 2) - VOTERS);
     platform.mend(0)?;
     platform.await_spread()?;
-    let (voters, all) = (platform.in_role(Part::Voter), platform.shuffled(platform.world.running(0)));
+    let (voters, all) = (platform.in_role(MemberRole::Voter), platform.shuffled(platform.world.running(0)));
     let within = *platform.choices.pick(&[Duration::ZERO, MS * 100, SECOND]);
     platform.stop_within(&all, within)?;
     platform.await_exits(&all)?;

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::Part;
+use diskeyval_core::MemberRole;
 use diskeyval_proto::internal::SmallSort;
 
 use super::{Checked, MS, Platform, SECOND};
@@ -32,7 +32,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         }
         Start::After(_) => {}
     }
-    let (voters, learners) = (platform.in_role(Part::Voter), platform.in_role(Part::Learner));
+    let (voters, learners) = (platform.in_role(MemberRole::Voter), platform.in_role(MemberRole::Learner));
     if events.survivors.1 == Survivors::Outermost {
         all.small_sort_by_key(|replica| (voters.contains(replica), learners.contains(replica)));
     }

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Command, Op, Part, Read, Request, RoleName};
+use diskeyval_core::{Answer, Command, MemberRole, Op, RaftRole, Read, Request};
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::rules::conduct::longest_wait;
@@ -90,7 +90,7 @@ impl Platform<'_, '_> {
     /// Takes a voter away, and brings it back.
     fn lose_one(&mut self, all: &[usize]) -> Checked {
         let leader = self.leader(0).ok_or_else(|| self.stuck("the leader stays"))?;
-        let voters = self.in_role(Part::Voter);
+        let voters = self.in_role(MemberRole::Voter);
         let victim = if self.choices.chance(1, 2) { leader } else { *self.choices.pick(&voters) };
         let mut loss = *self.choices.pick(&[Loss::Crash, Loss::Silence, Loss::Cut, Loss::Stop]);
         for setting in self.world.variants.extras.iter().filter(|_| !self.world.setting.memory) {
@@ -186,7 +186,7 @@ impl Platform<'_, '_> {
     fn is_vote_split(&self) -> bool {
         let term = self.highest_term();
         let nodes = self.world.places().into_iter().filter_map(|node| self.world.vitals(node));
-        nodes.filter(|node| node.term.0 == term && node.role == RoleName::Candidate).count() > 1
+        nodes.filter(|node| node.term.0 == term && node.role == RaftRole::Candidate).count() > 1
     }
 
     /// V1: a write is acknowledged after one wait, and one more for each split vote. Only the wait for a silent leader is patient.

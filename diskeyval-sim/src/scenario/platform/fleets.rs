@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Answer, Engine, Part, Request, Ticket};
+use diskeyval_core::{Answer, Engine, MemberRole, Request, Ticket};
 use diskeyval_proto::internal::SmallSort;
 
 use super::{Checked, MS, Platform, SECOND};
@@ -125,7 +125,7 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
     };
     let leases = ask_all(platform, Request::Lease { handle: OWN_LEASE, ttl: SECOND * 3 });
     platform.run_for(MS * 300)?;
-    let mut learners = platform.shuffled(platform.in_role(Part::Learner));
+    let mut learners = platform.shuffled(platform.in_role(MemberRole::Learner));
     learners.retain(|learner| first.contains(learner));
     learners.truncate(platform.count(0, observers.len()));
     let lasting = if platform.choices.chance(1, 2) {
@@ -150,7 +150,7 @@ pub(super) fn observers(platform: &mut Platform<'_, '_>) -> Checked {
 
 /// A learner ends, and the observer that gets its place dies before it has joined. Another one need not wait until that is silent.
 fn heir_dies(platform: &mut Platform<'_, '_>, first: &[usize]) -> Checked {
-    let learner = platform.in_role(Part::Learner).into_iter().find(|learner| first.contains(learner));
+    let learner = platform.in_role(MemberRole::Learner).into_iter().find(|learner| first.contains(learner));
     let Some(learner) = learner.filter(|_| platform.discovery.zones == 0) else { return Ok(()) };
     platform.world.stop_replica(learner, Request::Stop);
     platform.world.delete_replica(learner);
@@ -184,9 +184,9 @@ pub(super) fn outage(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(MAX_MEMBERS)?;
     platform.add(count - MAX_MEMBERS);
     platform.mend(0)?;
-    let mut silent = platform.in_role(Part::Voter);
+    let mut silent = platform.in_role(MemberRole::Voter);
     if platform.choices.chance(1, 2) {
-        silent.extend(platform.in_role(Part::Learner));
+        silent.extend(platform.in_role(MemberRole::Learner));
     }
     let (settling, counted) = (SECOND * 50, SECOND * 20);
     silent.iter().for_each(|replica| platform.freeze(*replica, settling + counted));

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::Part;
+use diskeyval_core::MemberRole;
 
 use super::{Checked, MS, Platform, SECOND, Stop};
 use crate::schedule::steps::{Grace, VOTERS};
@@ -99,7 +99,7 @@ impl Platform<'_, '_> {
     /// Starts successors, and waits until they have the data.
     fn add_learners(&mut self, count: usize) -> Checked<Vec<usize>> {
         self.found(count)?;
-        Ok(self.in_role(Part::Learner))
+        Ok(self.in_role(MemberRole::Learner))
     }
 
     /// All replicas end, and no kill hurries them. A learner may be dead already. The data is lost, but each has to stop in time (V2).

@@ -1,6 +1,6 @@
 //! What can happen to an observer, to its member and to its disk, in a drawn order (A9).
 
-use diskeyval_core::{Answer, Part, Request};
+use diskeyval_core::{Answer, MemberRole, Request};
 use diskeyval_proto::internal::SmallMap;
 
 use super::fleets::OWN_LEASE;
@@ -19,7 +19,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
         platform.await_spread()?;
         platform.mend(0)?;
         let (members, learners) =
-            (platform.mended_members(0).unwrap_or_default(), platform.in_role(Part::Learner));
+            (platform.mended_members(0).unwrap_or_default(), platform.in_role(MemberRole::Learner));
         let mut observers = platform.shuffled(platform.world.running(0));
         observers.retain(|replica| !members.contains(replica));
         let (Some(&observer), Some(&learner)) = (observers.first(), platform.shuffled(learners).first())
@@ -121,7 +121,7 @@ impl Platform<'_, '_> {
         let members = self.engine(observer).filter(|engine| engine.served_copy().is_some())?.status().members;
         let is_linked =
             |learner: &usize| members.iter().any(|one| one.linked && one.node_id == self.id_of(*learner));
-        self.in_role(Part::Learner).into_iter().find(is_linked)
+        self.in_role(MemberRole::Learner).into_iter().find(is_linked)
     }
 
     /// Makes the member of an observer useless for some time. The observer has to leave it earlier.

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Part, Request};
+use diskeyval_core::{MemberRole, Request};
 
 use super::{Checked, MS, Platform, SECOND};
 use crate::cluster::{KEYS_OF_A_BATCH, limits_of};
@@ -170,7 +170,7 @@ impl Platform<'_, '_> {
         let (has_faults, is_temporary) = (self.world.plans_faults(), self.world.stops_for_good());
         let is_stuck = is_temporary && !self.world.setting.memory && !has_faults && self.choices.chance(1, 4);
         let are_admitted = |platform: &mut Self| {
-            let learners = platform.in_role(Part::Learner);
+            let learners = platform.in_role(MemberRole::Learner);
             Ok(learners
                 .iter()
                 .any(|learner| platform.engine(*learner).is_some_and(|it| it.leader().is_some())))

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{Part, Request};
+use diskeyval_core::{MemberRole, Request};
 use diskeyval_proto::internal::SmallSort;
 
 use super::fleets::Rollout;
@@ -335,7 +335,7 @@ fn partitions(platform: &mut Platform<'_, '_>) -> Checked {
     }
     platform.world.cue_steps();
     for _ in 0..platform.count(1, 3) {
-        let (running, voters) = (platform.world.running(0), platform.in_role(Part::Voter));
+        let (running, voters) = (platform.world.running(0), platform.in_role(MemberRole::Voter));
         let among = if platform.choices.chance(1, 3) || voters.is_empty() { &running } else { &voters };
         let victim = *platform.choices.pick(among);
         let span = platform.discovery.patience() - MS * 500 + platform.span(SECOND * 2);
@@ -372,7 +372,7 @@ fn admission_is_lost(platform: &mut Platform<'_, '_>) -> Checked {
 /// A directory is copied, or the name lists replicas of another environment, with the same secret or another one.
 fn copies_and_environments(platform: &mut Platform<'_, '_>) -> Checked {
     platform.found(platform.replicas(VOTERS + 1))?;
-    let (learners, voters) = (platform.in_role(Part::Learner), platform.in_role(Part::Voter));
+    let (learners, voters) = (platform.in_role(MemberRole::Learner), platform.in_role(MemberRole::Voter));
     let Some(&lost) = voters.first() else { return Err(platform.stuck("the leader stays")) };
     if let (true, &[learner]) =
         (!platform.world.setting.memory && platform.choices.chance(1, 2), &learners[..])

@@ -1,6 +1,6 @@
 //! A7: the votes go to replicas that are proven and fit, and spread over the zones.
 
-use diskeyval_core::{Engine, Part, Request};
+use diskeyval_core::{Engine, MemberRole, Request};
 use diskeyval_proto::internal::SmallSet;
 
 use super::{Checked, MS, Platform, SECOND};
@@ -37,7 +37,7 @@ impl Platform<'_, '_> {
             u32::try_from(self.world.fleet.voters.max(self.former_voters).max(VOTERS) - 1).expect("few");
         let limit = self.discovery.patience() * 2 * moves + SECOND * 5;
         let are_best = |platform: &mut Self| {
-            let (voters, mut best) = (platform.in_role(Part::Voter), Vec::new());
+            let (voters, mut best) = (platform.in_role(MemberRole::Voter), Vec::new());
             for _ in &voters {
                 let others = all.iter().copied().filter(|one| !best.contains(one));
                 best.extend(others.min_by_key(|one| platform.weakness(&[&best[..], &[*one]].concat())));
@@ -71,7 +71,8 @@ pub(super) fn bad_release(platform: &mut Platform<'_, '_>) -> Checked {
     let new = [(); 2].map(|()| platform.world.create_replica(Environment::default(), true));
     platform.start_all(&new);
     platform.mend(0)?;
-    let old: Vec<usize> = platform.shuffled(platform.in_role(Part::Voter)).into_iter().take(2).collect();
+    let old: Vec<usize> =
+        platform.shuffled(platform.in_role(MemberRole::Voter)).into_iter().take(2).collect();
     platform.end_all(&old, &Request::Stop)?;
     platform.delete_all(&old);
     if platform.world.now >= began + platform.discovery.patience() {
@@ -79,12 +80,12 @@ pub(super) fn bad_release(platform: &mut Platform<'_, '_>) -> Checked {
         return Ok(());
     }
     if !platform.world.has_had_faults()
-        && platform.in_role(Part::Voter).iter().any(|voter| new.contains(voter))
+        && platform.in_role(MemberRole::Voter).iter().any(|voter| new.contains(voter))
     {
         return Err(Violation::new("A7", "a new replica has got a vote beside proven learners").into());
     }
     // Faults may have held the proven learners up. The platform kills no majority.
-    if new.iter().all(|replica| !platform.in_role(Part::Learner).contains(replica)) {
+    if new.iter().all(|replica| !platform.in_role(MemberRole::Learner).contains(replica)) {
         return Ok(());
     }
     for _ in 0..platform.count(0, 2) {
@@ -150,14 +151,14 @@ fn replace_within_its_zone(platform: &mut Platform<'_, '_>) -> Checked {
     platform.await_spread()?;
     platform.run_for(platform.discovery.patience())?;
     let (voters, zones) =
-        (platform.in_role(Part::Voter), platform.zones_of(&platform.in_role(Part::Learner)));
+        (platform.in_role(MemberRole::Voter), platform.zones_of(&platform.in_role(MemberRole::Learner)));
     let has_successor =
         |voter: &usize| platform.world.zone_of(*voter).is_some_and(|zone| zones.contains(&zone));
     let Some(voter) = voters.iter().copied().find(has_successor) else { return Ok(()) };
     platform.end_all(&[voter], &Request::Stop)?;
     platform.world.delete_replica(voter);
     platform.mend(0)?;
-    if platform.zones_of(&platform.in_role(Part::Voter)) != platform.zones_of(&voters) {
+    if platform.zones_of(&platform.in_role(MemberRole::Voter)) != platform.zones_of(&voters) {
         return Err(
             Violation::new("A7", "the successor of a voter is in a zone that has a vote already").into()
         );
@@ -173,7 +174,7 @@ pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
         return Ok(());
     }
     let (voters, patience) =
-        (platform.shuffled(platform.in_role(Part::Voter)), platform.discovery.patience());
+        (platform.shuffled(platform.in_role(MemberRole::Voter)), platform.discovery.patience());
     let (hangs, limit) = (platform.choices.chance(1, 2), patience * 2 + SECOND * 10);
     let bad = voters[..if hangs { 1 } else { platform.count(1, 2) }].to_vec();
     for replica in &bad {
@@ -201,7 +202,7 @@ pub(super) fn bad_disks(platform: &mut Platform<'_, '_>) -> Checked {
     // A majority has to store the replacement. If that majority is full and a reserve is lost, the cluster may wait for room.
     let (began, mut waits_for_room) = (platform.world.now, false);
     let are_replaced = |platform: &mut Platform<'_, '_>| {
-        let (voters, world) = (platform.in_role(Part::Voter), &platform.world);
+        let (voters, world) = (platform.in_role(MemberRole::Voter), &platform.world);
         waits_for_room = platform.is_late(began, limit)
             && unfit.len() > VOTERS / 2
             && unfit.iter().any(|replica| world.has_lost_reserve(world.node_of(*replica)));

@@ -31,14 +31,14 @@ const VARIANTS: &[(&str, Fault, u64)] =
 
 /// A schedule has a syntax error or contradicts itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Misread {
+pub struct ParseError {
     /// The number of the line, from 1; 0 if the error is about the schedule as a whole.
     pub line: usize,
     /// What is wrong, and how to correct it.
     pub why: String,
 }
 
-impl fmt::Display for Misread {
+impl fmt::Display for ParseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.line {
             0 => f.write_str(&self.why),
@@ -47,7 +47,7 @@ impl fmt::Display for Misread {
     }
 }
 
-impl std::error::Error for Misread {}
+impl std::error::Error for ParseError {}
 
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -219,18 +219,18 @@ impl Plan {
     /// Parses a schedule. Skips empty lines and lines that begin with `#`.
     ///
     /// # Errors
-    /// [`Misread`] names the line.
-    pub fn parse(text: &str) -> Result<Plan, Misread> {
+    /// [`ParseError`] names the line.
+    pub fn parse(text: &str) -> Result<Plan, ParseError> {
         let mut lines = text.lines().enumerate().map(|(at, line)| (at + 1, line.trim()));
         let mut lines = lines.by_ref().filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
         match lines.next() {
             Some((_, HEAD)) => {}
             Some((line, _)) => {
-                return Err(Misread { line, why: format!("a schedule begins with the line `{HEAD}`") });
+                return Err(ParseError { line, why: format!("a schedule begins with the line `{HEAD}`") });
             }
             None => {
                 let why = format!("there is nothing in it, and a schedule begins with the line `{HEAD}`");
-                return Err(Misread { line: 0, why });
+                return Err(ParseError { line: 0, why });
             }
         }
         let mut plan = Plan { setting: Setting::plain(3), deeds: Vec::new() };
@@ -249,13 +249,13 @@ impl Plan {
                     None => read_setting(&mut plan.setting, words),
                 },
             };
-            read.map_err(|why| Misread { line, why })?;
+            read.map_err(|why| ParseError { line, why })?;
         }
         // The number of nodes is not checked yet.
         let all = 0..plan.setting.nodes.min(diskeyval_core::MAX_MEMBERS);
         plan.setting.core = core.unwrap_or_else(|| all.collect());
         plan.deeds.small_sort_by_key(|deed| deed.at);
-        let whole = |why| Misread { line: 0, why };
+        let whole = |why| ParseError { line: 0, why };
         plan.check().map_err(whole)?;
         Ok(plan)
     }

@@ -124,8 +124,8 @@ fn tell(units: &[Unit], mask: &[bool]) -> String {
 
 fn name(unit: &Unit) -> String {
     match unit {
-        Unit::Part(file, size, bytes) if bytes.is_empty() => format!("the size {size} of {file}"),
-        Unit::Part(file, at, bytes) => format!("{at}..{} of {file}", at + bytes.len() as u64),
+        Unit::MemberRole(file, size, bytes) if bytes.is_empty() => format!("the size {size} of {file}"),
+        Unit::MemberRole(file, at, bytes) => format!("{at}..{} of {file}", at + bytes.len() as u64),
         Unit::Entry(file) => format!("the name {file}"),
     }
 }

@@ -24,7 +24,7 @@ pub(super) struct Directory {
 #[derive(Clone, Debug)]
 pub(super) enum Unit {
     /// A part of a sector that was written. An empty one is the new size of the file.
-    Part(FileName, u64, Bytes),
+    MemberRole(FileName, u64, Bytes),
     /// The directory entry of a file.
     Entry(FileName),
 }
@@ -109,7 +109,7 @@ impl Directory {
     pub(super) fn units(&self) -> Vec<Unit> {
         let of = |(name, file): (&FileName, &File)| {
             let (name, entry) = (*name, (!file.is_entered).then_some(Unit::Entry(*name)));
-            let parts = file.unsynced().map(move |(at, bytes)| Unit::Part(name, at, bytes));
+            let parts = file.unsynced().map(move |(at, bytes)| Unit::MemberRole(name, at, bytes));
             entry.into_iter().chain(parts).collect::<Vec<_>>()
         };
         self.disk.files.iter().flat_map(of).collect()
@@ -125,8 +125,8 @@ impl Directory {
             let is_own = |unit: &Unit| matches!(unit, Unit::Entry(entered) if entered == name);
             file.is_entered |= survive.clone().any(is_own);
             file.lose_all_but(survive.clone().filter_map(|unit| match unit {
-                Unit::Part(of, at, part) if of == name => Some((*at, &part[..])),
-                Unit::Part(..) | Unit::Entry(_) => None,
+                Unit::MemberRole(of, at, part) if of == name => Some((*at, &part[..])),
+                Unit::MemberRole(..) | Unit::Entry(_) => None,
             }));
             file.is_entered
         });

@@ -1,4 +1,4 @@
-use diskeyval_core::{RoleName, Term};
+use diskeyval_core::{RaftRole, Term};
 
 use super::{Title, Verdict, draw, fill};
 use crate::trace::notes::{Note, What};
@@ -16,7 +16,7 @@ fn one_of_each() -> Vec<(What, &'static str)> {
         (What::Unblock { from: 0, to: 1 }, "unblock"),
         (What::Cut { one: 0, other: 1 }, "cut"),
         (What::Disturb { nodes: vec![0, 2], text: text() }, "disturb"),
-        (What::Role { node: 0, role: RoleName::PreCandidate, term: Term(7) }, "role"),
+        (What::Role { node: 0, role: RaftRole::PreCandidate, term: Term(7) }, "role"),
         (What::Send { word: 3, from: 0, to: 1, kind: "append", routine: false, text: text() }, "send"),
         (What::Arrive { word: 3 }, "arrive"),
         (What::Lose { word: 3 }, "lose"),

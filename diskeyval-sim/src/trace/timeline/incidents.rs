@@ -4,7 +4,7 @@ use core::fmt;
 use core::time::Duration;
 
 use diskeyval_core::record::{Note, Verdict};
-use diskeyval_core::{CloseReason, NodeId, RoleName, Standing};
+use diskeyval_core::{CloseReason, NodeId, RaftRole, Standing};
 use diskeyval_proto::internal::SmallSort;
 
 use super::join::{Joined, Run};
@@ -302,7 +302,7 @@ pub(super) fn covers_most(incident: &Incident, from: i64, to: i64) -> bool {
 fn lag(joined: &Joined, incident: &Incident) -> u64 {
     let during = micros(incident.from)..=micros(incident.to);
     let lags = joined.runs.iter().flat_map(|run| &run.notes).filter_map(|(at, note)| match note {
-        Note::Status(note) if during.contains(at) && note.status.role == RoleName::Leader => {
+        Note::Status(note) if during.contains(at) && note.status.role == RaftRole::Leader => {
             let member = note.status.members.iter().find(|member| member.node_id == incident.nodes[0])?;
             let matched =
                 member.matched.filter(|matched| matched.0 > 0 && member.node_id != note.status.node_id)?;

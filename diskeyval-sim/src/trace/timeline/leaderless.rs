@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::RoleName;
+use diskeyval_core::RaftRole;
 use diskeyval_core::record::Note;
 
 use super::{Election, Timeline, span};
@@ -36,7 +36,7 @@ impl Timeline {
         let runs = self.joined.runs.iter().filter(|run| self.joined.names[run.node] == elected.leader);
         let other_roles = runs
             .flat_map(|run| &run.notes)
-            .filter(|(_, note)| matches!(note, Note::Role { role, .. } if *role != RoleName::Leader));
+            .filter(|(_, note)| matches!(note, Note::Role { role, .. } if *role != RaftRole::Leader));
         let moments = faults.map(|(_, fault)| fault.from).chain(other_roles.map(|(at, _)| span(*at)));
         moments.filter(|at| *at > elected.at).min()
     }

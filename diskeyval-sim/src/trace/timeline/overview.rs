@@ -4,7 +4,7 @@ use core::cmp::Reverse;
 use core::time::Duration;
 
 use diskeyval_core::record::Note;
-use diskeyval_core::{NodeId, RoleName};
+use diskeyval_core::{NodeId, RaftRole};
 use diskeyval_proto::internal::SmallSort;
 
 use super::incidents::{Cause, Incident};
@@ -113,7 +113,7 @@ impl Timeline {
         let name = &self.joined.names[node];
         let (mut bars, mut recorded_until) = (String::new(), 0);
         for run in self.joined.runs.iter().filter(|run| run.node == node) {
-            let mut roles: Vec<(i64, RoleName)> = run
+            let mut roles: Vec<(i64, RaftRole)> = run
                 .notes
                 .iter()
                 .filter_map(|(at, note)| match note {

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::RoleName;
+use diskeyval_core::RaftRole;
 use diskeyval_core::record::Note as Recorded;
 use diskeyval_proto::internal::SmallSort;
 
@@ -158,7 +158,7 @@ fn of_run(run: &Run, drawn: &mut Item, details: &mut Vec<Item>) {
                 if last_role.replace((role, term)) != Some((role, term)) {
                     drawn.push((at, What::Role { node, role: *role, term: *term }));
                 }
-                if *role == RoleName::Follower {
+                if *role == RaftRole::Follower {
                     let text = leader
                         .as_ref()
                         .map_or("knows no leader".into(), |leader| format!("follows {leader}"));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use diskeyval_proto::tls::Policy;
 use diskeyval_proto::{Answer, Request, Tls};
 
-use super::{Handle, Link, Pending, Promise, lock};
+use super::{Handle, NodeShared, Pending, Promise, lock};
 use crate::driver::inbox::InboxMessage;
 use crate::net::renewal::{Renewal, RenewalError};
 use crate::troubles::Trouble;
@@ -16,7 +16,7 @@ impl Handle {
     /// # Errors
     /// The certificates cannot be used.
     pub fn reload_tls(&self, tls: &Tls) -> Result<Pending<()>, RenewalError> {
-        let renewed = self.link.renew(self.budget, |renewal| Ok(Some(renewal.take(tls)?)))?;
+        let renewed = self.shared.renew(self.budget, |renewal| Ok(Some(renewal.take(tls)?)))?;
         renewed.ok_or(RenewalError::NoFiles)
     }
 
@@ -26,13 +26,13 @@ impl Handle {
     /// # Errors
     /// There are no files, or they cannot be used.
     pub fn reload(&self) -> Result<Option<Pending<()>>, RenewalError> {
-        let renewed = self.link.renew(self.budget, Renewal::reload);
-        let port_has_files = self.link.inbox.redis_files.get().map_or(Ok(false), |files| files.reload())?;
+        let renewed = self.shared.renew(self.budget, Renewal::reload);
+        let port_has_files = self.shared.inbox.redis_files.get().map_or(Ok(false), |files| files.reload())?;
         if port_has_files && matches!(renewed, Err(RenewalError::NoFiles)) { Ok(None) } else { renewed }
     }
 }
 
-impl Link {
+impl NodeShared {
     /// Returns the interval at which to poll the certificate files, or `None` if there are no files.
     pub fn look_every(&self) -> Option<Duration> {
         lock(self.renewal.as_ref()?).look_every()

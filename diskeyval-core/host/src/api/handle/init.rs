@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::{Backup, Doubt, Error, Instant, Part, Recovery, Request, Status};
+use diskeyval_proto::{Backup, Doubt, Error, Instant, MemberRole, Recovery, Request, Status};
 
 use super::{Handle, Pending, answered};
 use crate::clock::since_1970;
@@ -84,6 +84,6 @@ impl Handle {
 
 /// Returns the number of voters, and how many there should be, if that is more.
 fn too_few_voters(status: &Status) -> Option<(usize, usize)> {
-    let voters = status.members.iter().filter(|member| member.part == Part::Voter).count();
+    let voters = status.members.iter().filter(|member| member.part == MemberRole::Voter).count();
     Some((voters, status.discovery.as_ref()?.voters)).filter(|(voters, wanted)| voters < wanted)
 }

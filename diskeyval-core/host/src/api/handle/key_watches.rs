@@ -15,7 +15,7 @@ use diskeyval_proto::internal::ViewExt;
 use diskeyval_proto::{Answer, Error, KeyRange, Position, Read, Request, Update, View, Watched};
 use event_listener::Event;
 
-use super::{Handle, Link, Promise, lock};
+use super::{Handle, NodeShared, Promise, lock};
 use crate::api::lock_queue::QUEUES;
 use crate::driver::inbox::InboxMessage;
 
@@ -122,8 +122,8 @@ impl Handle {
     /// Watches a key that still had its revision at `seen`. The lease with the number `lease` is ended when the key changes.
     pub(super) fn watch_key(&self, version: Version, seen: Position, lease: Option<u64>) -> Arc<KeyWatch> {
         let mut actions = Actions::default();
-        let watch = lock(&self.link.key_watches.0).add(version, seen, lease, &mut actions);
-        actions.perform(&self.link);
+        let watch = lock(&self.shared.key_watches.0).add(version, seen, lease, &mut actions);
+        actions.perform(&self.shared);
         watch
     }
 }
@@ -252,19 +252,19 @@ impl State {
 }
 
 impl Actions {
-    fn perform(self, link: &Arc<Link>) {
+    fn perform(self, shared: &Arc<NodeShared>) {
         for (key, Entry { watch, lease }, change) in self.ended {
             let end = if let KeyChange::Unknown(error) = &change { Err(error.clone()) } else { Ok(()) };
             watch.end.get_or_init(|| end);
             watch.ended.notify(usize::MAX);
             let Some(number) = lease else { continue };
-            link.published.wake_lease(number);
+            shared.published.wake_lease(number);
             // The key may still hold the lock, so only the program releases it.
             if matches!(change, KeyChange::Unknown(_)) {
                 continue;
             }
             // The answers are not needed: a lease that is not renewed expires.
-            let handle = Handle::new(link.clone(), REQUEST_TIMEOUT);
+            let handle = Handle::new(shared.clone(), REQUEST_TIMEOUT);
             drop(handle.end_lease(number));
             if matches!(change, KeyChange::Overwritten) {
                 // The key may have left its lease, and would block the lock for ever.
@@ -272,12 +272,12 @@ impl Actions {
             }
         }
         for (scope, step) in self.requests {
-            send(link, scope, &step);
+            send(shared, scope, &step);
         }
     }
 }
 
-fn send(link: &Arc<Link>, scope: Scope, step: &NextRequest) {
+fn send(shared: &Arc<NodeShared>, scope: Scope, step: &NextRequest) {
     let range = match &scope {
         Scope::Separate((key, _)) | Scope::Joining((key, _)) => KeyRange::one(key.clone()),
         Scope::Shared => KeyRange::prefix(QUEUES),
@@ -290,23 +290,23 @@ fn send(link: &Arc<Link>, scope: Scope, step: &NextRequest) {
             (Request::ViewOf { range, read: Read::Local }, REQUEST_TIMEOUT)
         }
     };
-    // The link owns its waiting requests.
-    let weak = Arc::downgrade(link);
+    // The shared state owns its waiting requests.
+    let weak = Arc::downgrade(shared);
     let reply = Promise::with_callback(move |answer| handle_answer(&weak, scope, answer));
     match step {
-        NextRequest::Watch(_) | NextRequest::Read => link.inbox.ask(request, budget, reply),
-        NextRequest::ReadLater => link.inbox.postpone(InboxMessage::Request { request, budget, reply }),
+        NextRequest::Watch(_) | NextRequest::Read => shared.inbox.ask(request, budget, reply),
+        NextRequest::ReadLater => shared.inbox.postpone(InboxMessage::Request { request, budget, reply }),
     }
 }
 
-fn handle_answer(link: &Weak<Link>, scope: Scope, answer: Result<Answer, Error>) {
-    let Some(link) = link.upgrade() else { return };
+fn handle_answer(shared: &Weak<NodeShared>, scope: Scope, answer: Result<Answer, Error>) {
+    let Some(shared) = shared.upgrade() else { return };
     let answer = answer.and_then(|answer| match answer {
         Answer::Watched(watched) => watched,
         Answer::Viewed(view) => view.map(|view| Watched::Gap { view }),
         _ => Err(super::pending::mismatched_answer()),
     });
     let mut actions = Actions::default();
-    lock(&link.key_watches.0).apply_answer(scope, answer, &mut actions);
-    actions.perform(&link);
+    lock(&shared.key_watches.0).apply_answer(scope, answer, &mut actions);
+    actions.perform(&shared);
 }

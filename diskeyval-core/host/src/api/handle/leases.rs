@@ -40,11 +40,11 @@ struct Guard {
 impl Drop for Guard {
     fn drop(&mut self) {
         // Frees the event of the lease.
-        self.handle.link.published.wake_lease(self.number);
-        if is(Mutant::DroppedLockIsKept) && !self.handle.link.held_leases.contains(self.number) {
+        self.handle.shared.published.wake_lease(self.number);
+        if is(Mutant::DroppedLockIsKept) && !self.handle.shared.held_leases.contains(self.number) {
             return;
         }
-        self.handle.link.release(self.number, self.handle.budget);
+        self.handle.shared.release(self.number, self.handle.budget);
     }
 }
 
@@ -57,10 +57,10 @@ impl Handle {
     }
 
     fn next_guard(&self) -> Result<Guard, Refusal> {
-        if self.link.held_leases.are_recalled() {
+        if self.shared.held_leases.are_recalled() {
             return Err(Refusal::Stopped);
         }
-        Ok(Guard { handle: self.clone(), number: self.link.inbox.next_lease() })
+        Ok(Guard { handle: self.clone(), number: self.shared.inbox.next_lease() })
     }
 
     /// Enters the queue of a lock with a new lease, which the program does not have yet. Returns the revision of the key, too, or
@@ -98,7 +98,7 @@ impl Lease {
     /// Notes that the program gets this lease.
     fn held(self) -> Result<Lease, Error> {
         let key = self.key.as_ref().map(|key| key.key.clone());
-        self.guard.handle.link.held_leases.add(self.guard.number, key)?;
+        self.guard.handle.shared.held_leases.add(self.guard.number, key)?;
         Ok(self)
     }
 
@@ -110,7 +110,7 @@ impl Lease {
     /// Returns how long the lease is valid at least, if it is not renewed any more. Does not wait.
     pub fn remaining(&self) -> Duration {
         if self.key.is_none() {
-            self.guard.handle.link.held_leases.promise(self.guard.number);
+            self.guard.handle.shared.held_leases.promise(self.guard.number);
         }
         self.time_left()
     }
@@ -120,7 +120,7 @@ impl Lease {
         if self.is_withdrawn() {
             return Duration::ZERO;
         }
-        self.guard.handle.link.published.read(|state| state.lease_left(self.guard.number))
+        self.guard.handle.shared.published.read(|state| state.lease_left(self.guard.number))
     }
 
     /// Returns `true` if the lease may have ended. Does not wait.
@@ -131,7 +131,7 @@ impl Lease {
     /// Returns `true` if the lease has ended or its key is gone. A lease that is lost only by a shutdown still excludes others.
     pub(crate) fn is_void(&self) -> bool {
         self.key.as_ref().is_some_and(|key| key.watch.is_changed())
-            || self.guard.handle.link.published.read(|state| state.lease_left(self.guard.number)).is_zero()
+            || self.guard.handle.shared.published.read(|state| state.lease_left(self.guard.number)).is_zero()
     }
 
     /// Waits until the lease is lost, for `span` at most. Returns whether it is.
@@ -140,7 +140,7 @@ impl Lease {
         let end = handle.now() + span;
         loop {
             // Listens before it reads, so that no change is missed.
-            let lost = handle.link.published.listen_to_lease(self.guard.number);
+            let lost = handle.shared.published.listen_to_lease(self.guard.number);
             let remaining = self.time_left();
             let left = end.since(handle.now());
             if remaining.is_zero() || left.is_zero() {
@@ -162,7 +162,7 @@ impl Lease {
         let Some(QueueKey { key, revision, .. }) = &self.key else { return handle.end_lease(*number).await };
         // The watch may not have reported a deletion yet, and cannot tell one from the deletion by this call.
         let released = handle.ask(Request::Unlock(*number, key.clone(), *revision), answered!(LeaseEnded));
-        handle.link.forget_lease(*number);
+        handle.shared.forget_lease(*number);
         released.await
     }
 
@@ -179,7 +179,7 @@ impl Lease {
 
     /// Returns `true` if the lease counts as lost, whatever time it has left.
     fn is_withdrawn(&self) -> bool {
-        self.guard.handle.link.held_leases.are_recalled()
+        self.guard.handle.shared.held_leases.are_recalled()
             || self.key.as_ref().is_some_and(|key| key.watch.has_ended())
     }
 }
@@ -205,7 +205,7 @@ impl Lock {
 
     /// Notes that another process works under this lock.
     pub(crate) fn lend(&self) {
-        self.lease.guard.handle.link.held_leases.lend(self.lease.guard.number);
+        self.lease.guard.handle.shared.held_leases.lend(self.lease.guard.number);
     }
 
     /// Returns the lease and the fencing token. The lock is held until the lease is dropped.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::{
-    Answer, Error, MemberChange, MemberStatus, Metrics, NodeId, Part, Read, Recovery, Refusal, Request,
+    Answer, Error, MemberChange, MemberRole, MemberStatus, Metrics, NodeId, Read, Recovery, Refusal, Request,
     Status, StorageFault,
 };
 
@@ -38,30 +38,30 @@ impl Handle {
 
     /// Returns the counters since the start. Does not wait.
     pub fn metrics(&self) -> Metrics {
-        let mut metrics = self.link.published.read(|state| state.metrics);
-        self.link.inbox.local_reads.add_to(&mut metrics);
+        let mut metrics = self.shared.published.read(|state| state.metrics);
+        self.shared.inbox.local_reads.add_to(&mut metrics);
         metrics
     }
 
     /// Returns the leader, if one is known. Does not wait.
     pub fn leader_id(&self) -> Option<NodeId> {
-        self.link.published.read(|state| state.leader.clone())
+        self.shared.published.read(|state| state.leader.clone())
     }
 
     /// Returns whether the node is an admitted member and knows of no membership change in progress, or whether a node serves the
     /// client. Does not wait.
     pub fn ready(&self) -> bool {
-        self.link.published.read(|state| state.is_member)
+        self.shared.published.read(|state| state.is_member)
     }
 
     /// Waits until the node has read its directory.
     pub async fn wait_open(&self) -> Result<(), StorageFault> {
-        self.link.published.wait(NodeState::open_or_end).await
+        self.shared.published.wait(NodeState::open_or_end).await
     }
 
     /// Waits until a leader is known.
     pub async fn wait_leader(&self, timeout: Duration) -> Result<NodeId, Error> {
-        match self.within(timeout, self.link.published.wait(NodeState::leader_or_end)).await {
+        match self.within(timeout, self.shared.published.wait(NodeState::leader_or_end)).await {
             Some(known) => known,
             None => Err(Refusal::NoQuorum { why: self.explain_status().await }.into()),
         }
@@ -69,7 +69,7 @@ impl Handle {
 
     /// Waits until the node is [ready](Handle::ready).
     pub async fn wait_ready(&self, timeout: Duration) -> Result<(), Error> {
-        match self.within(timeout, self.link.published.wait(NodeState::member_or_end)).await {
+        match self.within(timeout, self.shared.published.wait(NodeState::member_or_end)).await {
             Some(ready) => ready,
             None => Err(Refusal::NotAdmitted { why: self.explain_status().await }.into()),
         }
@@ -86,15 +86,16 @@ impl Handle {
             // Any key serves; the value is not needed.
             handle.get_with(Bytes::new(), Read::Lease).await?;
         }
-        let settled = self.within(end.since(self.now()), self.link.published.wait(NodeState::settled_or_end));
+        let settled =
+            self.within(end.since(self.now()), self.shared.published.wait(NodeState::settled_or_end));
         settled.await.unwrap_or_else(|| Err(Refusal::NotAdmitted { why: NOT_SETTLED.into() }.into()))
     }
 
     /// Waits until everything is closed.
     pub async fn wait_end(&self) {
-        self.link.published.wait(|state| state.end.as_ref().map(drop)).await;
+        self.shared.published.wait(|state| state.end.as_ref().map(drop)).await;
         if self.is_retired() {
-            self.within(super::releases::LIMIT, self.link.releases.answered()).await;
+            self.within(super::releases::LIMIT, self.shared.releases.answered()).await;
         }
     }
 
@@ -121,11 +122,11 @@ impl Handle {
     /// Returns the members.
     pub async fn members(&self) -> Result<Vec<MemberStatus>, Error> {
         let status = self.status().await?;
-        if self.link.about.joins && status.cluster_id.is_none() {
+        if self.shared.about.joins && status.cluster_id.is_none() {
             return Ok(Vec::new());
         }
         let mut members = status.members;
-        members.retain(|member| member.part != Part::Stranger);
+        members.retain(|member| member.part != MemberRole::Stranger);
         Ok(members)
     }
 

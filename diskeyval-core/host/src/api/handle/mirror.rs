@@ -79,7 +79,7 @@ impl Handle {
         let freshness = Freshness::new(began);
         let state = Mutex::new(State { view, changes: 0, end: None, freshness });
         let shared = Arc::new(Shared { handle: self.clone(), range, state, changed: Event::new() });
-        self.link.inbox.push(shared.next_watch());
+        self.shared.inbox.push(shared.next_watch());
         Ok(Mirror { shared, reported: 0 })
     }
 }
@@ -98,7 +98,7 @@ impl<T: Send + Sync + 'static> Shared<T> {
     }
 
     fn watched(self: &Arc<Self>, answer: Result<Answer, Error>) {
-        let inbox = &self.handle.link.inbox;
+        let inbox = &self.handle.shared.inbox;
         let watched = answer.and_then(|answer| match answer {
             Answer::Watched(watched) => watched,
             _ => Err(mismatched_answer()),
@@ -113,14 +113,14 @@ impl<T: Send + Sync + 'static> Shared<T> {
             }
         }
         inbox.push(self.next_watch());
-        if lock(&self.handle.link.latest_revision).begin_read(self.handle.now()) {
+        if lock(&self.handle.shared.latest_revision).begin_read(self.handle.now()) {
             self.read_latest_revision();
         }
     }
 
     /// Sends the read for all mirrors. This mirror may be dropped before the answer.
     fn read_latest_revision(&self) {
-        let latest = self.handle.link.latest_revision.clone();
+        let latest = self.handle.shared.latest_revision.clone();
         let reply = Promise::with_callback(move |answer| {
             lock(&latest).end_read(if let Ok(Answer::Viewed(Ok(view))) = answer {
                 Some(view.position())
@@ -130,7 +130,7 @@ impl<T: Send + Sync + 'static> Shared<T> {
         });
         let no_keys = KeyRange::between(self.range.start().clone(), self.range.start().clone());
         let read = if is(Mutant::MirrorIsFreshAtOnce) { Read::Local } else { Read::Linearizable };
-        self.handle.link.inbox.ask(Request::ViewOf { range: no_keys, read }, READ_TIMEOUT, reply);
+        self.handle.shared.inbox.ask(Request::ViewOf { range: no_keys, read }, READ_TIMEOUT, reply);
     }
 
     /// Builds the next view without holding the mutex, so that readers never wait for that.
@@ -143,7 +143,7 @@ impl<T: Send + Sync + 'static> Shared<T> {
             Watched::Gap { view } => next.reload(&view, &self.range),
         }
         let mut state = lock(&self.state);
-        state.freshness.update(next.position(), lock(&self.handle.link.latest_revision).reading);
+        state.freshness.update(next.position(), lock(&self.handle.shared.latest_revision).reading);
         state.changes += u64::from(is_changed);
         let _former = std::mem::replace(&mut state.view, next);
         drop(state);
@@ -162,7 +162,8 @@ impl<T> Mirror<T> {
     /// Returns how stale the copy is at most: it has every write that was acknowledged longer ago. Does not wait.
     pub fn age(&self) -> Duration {
         let State { view, freshness, .. } = &mut *lock(&self.shared.state);
-        let as_of = freshness.update(view.position(), lock(&self.shared.handle.link.latest_revision).reading);
+        let as_of =
+            freshness.update(view.position(), lock(&self.shared.handle.shared.latest_revision).reading);
         self.shared.handle.now().since(as_of)
     }
 

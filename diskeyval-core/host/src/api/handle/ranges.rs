@@ -95,7 +95,7 @@ impl Handle {
 
     /// Returns a backup of all keys at one revision.
     pub fn backup(&self, read: Read) -> Pending<BackupStream> {
-        self.link.inbox.count_backup();
+        self.shared.inbox.count_backup();
         self.uncounted_backup(read)
     }
 

@@ -84,11 +84,11 @@ impl Registration<'_> {
             None => with_lease(handle.batch([set]).await)?.revision.into(),
         };
         self.seen = Some(seen);
-        if Arc::strong_count(&handle.link.watching_registrations) > MAX_WATCHES {
+        if Arc::strong_count(&handle.shared.watching_registrations) > MAX_WATCHES {
             handle.sleep(handle.coalesced(self.ttl / 3)).await;
             return Ok(());
         }
-        let _counted = handle.link.watching_registrations.clone();
+        let _counted = handle.shared.watching_registrations.clone();
         let watched = handle
             .with_timeout(handle.coalesced(WATCH_TIMEOUT))
             .watched(KeyRange::one(self.key.clone()), seen);

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use diskeyval_proto::Request;
 use event_listener::{Event, Listener};
 
-use super::{Link, Promise};
+use super::{NodeShared, Promise};
 use crate::sync::lock;
 
 /// For how long after a drop its release is waited for. In an outage, the lease is then left to its time to live.
@@ -93,7 +93,7 @@ impl Releases {
     }
 }
 
-impl Link {
+impl NodeShared {
     /// Ends the lease that was requested with this number. The engine repeats that until the lease has ended.
     pub(super) fn release(&self, number: u64, budget: Duration) {
         let request = Request::EndLease { handle: number };

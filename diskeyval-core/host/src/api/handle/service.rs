@@ -17,13 +17,13 @@ impl Handle {
     /// The node has halted by itself.
     pub async fn ended(&self) -> Result<(), Fault> {
         self.wait_end().await;
-        self.link.published.read(NodeState::fault).map_or(Ok(()), Err)
+        self.shared.published.read(NodeState::fault).map_or(Ok(()), Err)
     }
 
     /// Returns the time of day of this machine.
     pub fn time_of_day(&self) -> SystemTime {
         #[cfg(feature = "inspect")]
-        if let Some(system) = self.link.simulated() {
+        if let Some(system) = self.shared.simulated() {
             return UNIX_EPOCH + system.time_of_day;
         }
         UNIX_EPOCH + clock::since_1970()
@@ -35,7 +35,7 @@ impl Handle {
     /// If the operating system no longer gives random numbers.
     pub fn random_id(&self) -> u128 {
         #[cfg(feature = "inspect")]
-        if let Some(mut system) = self.link.simulated() {
+        if let Some(mut system) = self.shared.simulated() {
             return system.random();
         }
         let random = crypto::seed().expect("the node has started with random numbers").0;

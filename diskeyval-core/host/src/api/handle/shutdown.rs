@@ -16,33 +16,33 @@ use std::thread;
 use diskeyval_proto::Request;
 use diskeyval_proto::internal::{HANDOVER_LIMIT, Mutant, is};
 
-use super::{Handle, Link, Pending, Promise, answered, releases, wait};
+use super::{Handle, NodeShared, Pending, Promise, answered, releases, wait};
 use crate::driver::node_state::StopReason;
 use crate::log::{self, warn};
 
 /// Asks a node or client to stop, since its process ends. Waits until the program has had time to release its locks, but not for the end.
-pub async fn shut_down(link: Arc<Link>) {
-    let are_contested = link.recall_leases();
+pub async fn shut_down(shared: Arc<NodeShared>) {
+    let are_contested = shared.recall_leases();
     let release_uncontested = async {
         if let Some(are_contested) = are_contested
             && are_contested.await == Ok(false)
         {
             // No other process can take a lock before this one has ended, and its next run must not wait for the time to live.
-            for number in link.held_leases.spared_within_process() {
-                link.release(number, releases::LIMIT);
+            for number in shared.held_leases.spared_within_process() {
+                shared.release(number, releases::LIMIT);
             }
         }
     };
-    stop_after_holders(&link, release_uncontested).await;
+    stop_after_holders(&shared, release_uncontested).await;
 }
 
 /// Asks a node or client to stop once the program has dropped its locks, or has had its time for that. `first` counts against that time.
-pub(crate) async fn stop_after_holders(link: &Arc<Link>, first: impl Future<Output = ()>) {
-    if link.inbox.is_retired() {
+pub(crate) async fn stop_after_holders(shared: &Arc<NodeShared>, first: impl Future<Output = ()>) {
+    if shared.inbox.is_retired() {
         return;
     }
-    let patience = link.inbox.handover.get().copied().unwrap_or(HANDOVER_LIMIT) / 4;
-    let (handle, held) = (Handle::new(link.clone(), patience), &link.held_leases);
+    let patience = shared.inbox.handover.get().copied().unwrap_or(HANDOVER_LIMIT) / 4;
+    let (handle, held) = (Handle::new(shared.clone(), patience), &shared.held_leases);
     let released = async {
         first.await;
         held.wait_released().await;
@@ -53,10 +53,10 @@ pub(crate) async fn stop_after_holders(link: &Arc<Link>, first: impl Future<Outp
             "the node stops while its program holds locks, so the next holders may wait for the TTL: drop a lock or lease as soon as it is lost, and before `end()`"
         );
     }
-    link.stop();
+    shared.stop();
 }
 
-impl Link {
+impl NodeShared {
     /// Asks the engine to stop now, so that locks that are still held expire. Does not wait: the driver publishes the end.
     pub fn stop(&self) {
         self.recall_leases();
@@ -112,55 +112,55 @@ impl Handle {
     /// Asks this node or client to stop, and does not wait for its end. Its leases end. Its locks count as lost, and each passes on when
     /// the program drops it. A node waits for that for a quarter of its handover, and then leaves the lock to expire.
     pub fn release_and_stop(&self) {
-        let link = &self.link;
+        let shared = &self.shared;
         if self.is_forked() {
             return;
         }
         if is(Mutant::EndReleasesHeldLocks) {
-            return link.send_stop();
+            return shared.send_stop();
         }
-        if self.is_client() && !link.held_leases.are_released() {
+        if self.is_client() && !shared.held_leases.are_released() {
             // A client that retires does not stop, so `wait_end` has only these releases to wait for.
-            link.release_plain_leases();
+            shared.release_plain_leases();
         }
-        link.recall_leases();
-        if link.held_leases.are_released() {
-            link.send_stop();
+        shared.recall_leases();
+        if shared.held_leases.are_released() {
+            shared.send_stop();
         } else if self.is_client() {
-            link.retire();
-        } else if !link.waits_for_holders.swap(true, Ordering::Relaxed) {
+            shared.retire();
+        } else if !shared.waits_for_holders.swap(true, Ordering::Relaxed) {
             self.wait_for_holders_in_background();
         }
     }
 
     fn wait_for_holders_in_background(&self) {
         #[cfg(feature = "inspect")]
-        if let Some(mut system) = self.link.simulated() {
+        if let Some(mut system) = self.shared.simulated() {
             return system.stop_after_holders();
         }
-        let (link, thread) =
-            (self.link.clone(), thread::Builder::new().name(format!("dkv-{}-stop", self.id())));
-        if thread.spawn(move || wait(stop_after_holders(&link, async {}))).is_err() {
-            self.link.stop();
+        let (shared, thread) =
+            (self.shared.clone(), thread::Builder::new().name(format!("dkv-{}-stop", self.id())));
+        if thread.spawn(move || wait(stop_after_holders(&shared, async {}))).is_err() {
+            self.shared.stop();
         }
     }
 
     /// Works like [`release_and_stop`](Handle::release_and_stop), but the node first has itself removed from its cluster.
     pub fn leave(&self) {
-        self.link.leaves.store(true, Ordering::Relaxed);
+        self.shared.leaves.store(true, Ordering::Relaxed);
         self.release_and_stop();
     }
 
     /// Stops this node or client, since the program has dropped its last handle. The process may be about to exit, so this blocks until
     /// the dropped leases and locks have ended, for a second at most.
     pub fn abandon(&self) {
-        self.link.release_plain_leases();
+        self.shared.release_plain_leases();
         self.release_and_stop();
-        self.link.releases.abandon();
+        self.shared.releases.abandon();
     }
 
     /// Returns `true` if this is a client that has ended while its program held locks. Its driver runs until those are dropped.
     pub fn is_retired(&self) -> bool {
-        self.link.inbox.is_retired()
+        self.shared.inbox.is_retired()
     }
 }

@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 
 use diskeyval_proto::{Event, Limits, Metrics};
 
-use super::{Handle, Link};
+use super::{Handle, NodeShared};
 use crate::api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
 use crate::disk::worker::wake_task;
 use crate::fork::PerProcess;
@@ -66,7 +66,7 @@ impl Subscribers {
 /// A subscription to events. Dropping it ends it.
 #[derive(Debug)]
 pub struct Subscription {
-    link: Arc<Link>,
+    shared: Arc<NodeShared>,
     number: u64,
     has_changes: bool,
 }
@@ -78,9 +78,9 @@ impl Handle {
     /// The node has the maximum number of subscribers.
     pub fn subscribe(&self, backlog: Option<Backlog>) -> Result<Subscription, TooManyWatchers> {
         let has_changes = backlog.as_ref().is_none_or(Backlog::has_changes);
-        let limits = &self.link.subscribers.limits;
+        let limits = &self.shared.subscribers.limits;
         let backlog = backlog.map(|backlog| fit_backlog(backlog, limits));
-        let (limit, mut state) = (limits.max_watchers, self.link.subscribers.state.lock());
+        let (limit, mut state) = (limits.max_watchers, self.shared.subscribers.state.lock());
         if state.queues.len() >= limit && !state.is_closed {
             state.refused += 1;
             return Err(TooManyWatchers { limit });
@@ -90,16 +90,16 @@ impl Handle {
         state.queues.insert(number, (backlog, None));
         drop(state);
         if has_changes {
-            self.link.inbox.listen(true);
+            self.shared.inbox.listen(true);
         }
-        Ok(Subscription { link: self.link.clone(), number, has_changes })
+        Ok(Subscription { shared: self.shared.clone(), number, has_changes })
     }
 }
 
 impl Subscription {
     /// Polls for the next event. Returns `None` when the node has stopped.
     pub fn poll(&self, context: &Context<'_>) -> Poll<Option<Notice>> {
-        let State { queues, is_closed, .. } = &mut *self.link.subscribers.state.lock();
+        let State { queues, is_closed, .. } = &mut *self.shared.subscribers.state.lock();
         let Some((Some(backlog), reader)) = queues.get_mut(&self.number) else { return Poll::Ready(None) };
         if backlog.is_empty() && !*is_closed {
             *reader = Some(context.waker().clone());
@@ -110,19 +110,19 @@ impl Subscription {
 
     /// Returns the next event if one is waiting.
     pub fn try_next(&self) -> Option<Notice> {
-        self.pop(self.link.subscribers.state.lock().queues.get_mut(&self.number)?.0.as_mut()?)
+        self.pop(self.shared.subscribers.state.lock().queues.get_mut(&self.number)?.0.as_mut()?)
     }
 
     fn pop(&self, backlog: &mut Backlog) -> Option<Notice> {
         let notice = backlog.pop()?;
         #[cfg(feature = "inspect")]
-        let notice = self.link.with_lost_events(notice);
+        let notice = self.shared.with_lost_events(notice);
         Some(notice)
     }
 
     /// Returns `true` if the node has stopped and all its events were read.
     pub fn is_over(&self) -> bool {
-        let state = self.link.subscribers.state.lock();
+        let state = self.shared.subscribers.state.lock();
         state.is_closed
             && state.queues.get(&self.number).and_then(|queue| queue.0.as_ref()).is_none_or(Backlog::is_empty)
     }
@@ -131,9 +131,9 @@ impl Subscription {
 impl Drop for Subscription {
     fn drop(&mut self) {
         // Drop the queue after the unlock: its waker may own another subscription.
-        let _queue = self.link.subscribers.state.lock().queues.remove(&self.number);
+        let _queue = self.shared.subscribers.state.lock().queues.remove(&self.number);
         if self.has_changes {
-            self.link.inbox.listen(false);
+            self.shared.inbox.listen(false);
         }
     }
 }
@@ -159,15 +159,15 @@ mod tests {
             }
         }
         let about = NodeInfo::client(diskeyval_proto::testkit::id("c"));
-        let link = Arc::new(Link::new(about, &Limits::default(), None, Blocking, || ()));
-        let handle = Handle::new(link.clone(), std::time::Duration::ZERO);
+        let shared = Arc::new(NodeShared::new(about, &Limits::default(), None, Blocking, || ()));
+        let handle = Handle::new(shared.clone(), std::time::Duration::ZERO);
         let [first, other] = [(); 2].map(|()| handle.subscribe(Some(Backlog::default())).expect("room"));
         let gone = Arc::new(Gone(Mutex::default()));
         assert!(first.poll(&Context::from_waker(&gone.clone().into())).is_pending());
         *lock(&gone.0) = Some(first);
-        link.subscribers.publish(&[Event::Admitted]);
-        assert_eq!(link.subscribers.state.lock().queues.len(), 1);
-        link.end(&StopReason::Stopped);
+        shared.subscribers.publish(&[Event::Admitted]);
+        assert_eq!(shared.subscribers.state.lock().queues.len(), 1);
+        shared.end(&StopReason::Stopped);
         assert!(!other.is_over());
         assert_eq!((other.try_next(), other.is_over()), (Some(Event::Admitted.into()), true));
     }

@@ -98,7 +98,7 @@ impl World {
         let about = NodeInfo { is_client, ..NodeInfo::client(NodeId::new("web").expect("a good name")) };
         let runtime = Simulated(TimeSource::Simulated(self.time.clone()));
         let handle =
-            Handle::new(Arc::new(Link::new(about, &Limits::default(), None, runtime, || ())), BUDGET);
+            Handle::new(Arc::new(NodeShared::new(about, &Limits::default(), None, runtime, || ())), BUDGET);
         self.processes.push(handle.clone());
         handle
     }
@@ -160,7 +160,7 @@ impl World {
     fn turn(&mut self) -> bool {
         let mut inputs = Vec::new();
         for (process, handle) in self.processes.iter().enumerate() {
-            for (mut request, budget, promise) in handle.link.take_requests() {
+            for (mut request, budget, promise) in handle.shared.take_requests() {
                 let is_new = matches!(request, Request::Lease { .. } | Request::Lock(_));
                 let lease = match &mut request {
                     Request::Lease { handle, .. }
@@ -195,7 +195,7 @@ impl World {
         match effect {
             Effect::Lease { handle, valid_until } => {
                 let (process, number) = self.leases[usize::try_from(handle).expect("an index")];
-                self.processes[process].link.lease(number, valid_until);
+                self.processes[process].shared.lease(number, valid_until);
             }
             Effect::Answer { ticket, mut answer } => {
                 let (promise, range) = self.open.remove(&ticket).expect("it was asked");
@@ -221,11 +221,11 @@ fn long_calls_have_more_time_unless_the_program_has_set_a_limit() {
     let budgets = |handle: &Handle| {
         let change = MemberChange::Remove { node: handle.id().clone() };
         drop((handle.snapshot(), handle.change(change), handle.transfer_leadership(None), handle.get("k")));
-        let requests = handle.link.take_requests();
+        let requests = handle.shared.take_requests();
         requests.iter().map(|(_, budget, _)| budget.as_secs()).collect::<Vec<_>>()
     };
     let handle = World::new(|_| ()).process();
     assert_eq!(budgets(&handle), [600, 60, 60, 2]);
     assert_eq!(budgets(&handle.with_timeout(BUDGET)), [2; 4]);
-    assert_eq!(budgets(&Handle::new(handle.link.clone(), Duration::from_secs(100))), [600, 100, 100, 100]);
+    assert_eq!(budgets(&Handle::new(handle.shared.clone(), Duration::from_secs(100))), [600, 100, 100, 100]);
 }

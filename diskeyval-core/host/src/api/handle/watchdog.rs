@@ -17,7 +17,7 @@ use diskeyval_proto::internal::RequestExt;
 use diskeyval_proto::{Doubt, Error, Refusal, Request};
 
 use super::pending::WeakPromise;
-use super::{Link, Promise};
+use super::{NodeShared, Promise};
 use crate::driver::inbox::Requester;
 use crate::fork::ForkGuard;
 use crate::log;
@@ -35,38 +35,38 @@ const BY_THE_PROGRAM: &str = "it takes no turns; a callback of `on_complete_inli
 /// Keeps the thread running. Each driver has one.
 #[derive(Debug)]
 pub(crate) struct Watchdog {
-    links: Sender<Weak<Link>>,
+    nodes: Sender<Weak<NodeShared>>,
     process: ForkGuard,
 }
 
 impl Watchdog {
     /// Watches a node until it is dropped. Starts the thread, unless this process has one.
-    pub(crate) fn watch(link: &Arc<Link>) -> io::Result<Arc<Watchdog>> {
+    pub(crate) fn watch(shared: &Arc<NodeShared>) -> io::Result<Arc<Watchdog>> {
         static RUNNING: Mutex<Weak<Watchdog>> = Mutex::new(Weak::new());
         let mut running = lock(&RUNNING);
         let watchdog = match running.upgrade().filter(|running| !running.process.has_forked()) {
             Some(watchdog) => watchdog,
             None => {
-                let (links, added) = mpsc::channel();
+                let (nodes, added) = mpsc::channel();
                 thread::Builder::new().name("dkv-watchdog".into()).spawn(move || run(&added))?;
-                Arc::new(Watchdog { links, process: ForkGuard::default() })
+                Arc::new(Watchdog { nodes, process: ForkGuard::default() })
             }
         };
         *running = Arc::downgrade(&watchdog);
-        watchdog.links.send(Arc::downgrade(link)).map_err(io::Error::other)?;
+        watchdog.nodes.send(Arc::downgrade(shared)).map_err(io::Error::other)?;
         Ok(watchdog)
     }
 }
 
-fn run(added: &Receiver<Weak<Link>>) {
-    let (mut links, mut due_at) = (Vec::new(), Instant::now() + TICK);
+fn run(added: &Receiver<Weak<NodeShared>>) {
+    let (mut nodes, mut due_at) = (Vec::new(), Instant::now() + TICK);
     loop {
         match added.recv_timeout(due_at.saturating_duration_since(Instant::now())) {
-            Ok(link) => links.push((link, 0)),
+            Ok(shared) => nodes.push((shared, 0)),
             Err(RecvTimeoutError::Disconnected) => return,
             Err(RecvTimeoutError::Timeout) => {
-                links.retain_mut(|(link, silent_ticks)| {
-                    link.upgrade().map(|link| tick(&link, silent_ticks)).is_some()
+                nodes.retain_mut(|(shared, silent_ticks)| {
+                    shared.upgrade().map(|shared| tick(&shared, silent_ticks)).is_some()
                 });
                 due_at = Instant::now() + TICK;
             }
@@ -118,32 +118,32 @@ impl TimedCalls {
     }
 }
 
-fn tick(link: &Link, silent_ticks: &mut u8) {
-    let mut calls = lock(&link.timed_calls.calls);
+fn tick(shared: &NodeShared, silent_ticks: &mut u8) {
+    let mut calls = lock(&shared.timed_calls.calls);
     calls.retain(|call| call.promise.is_open());
     calls.iter_mut().for_each(|call| call.left = call.left.and_then(|left| left.checked_sub(TICK)));
     if calls.iter().all(|call| call.left.is_some()) {
         return;
     }
-    if link.timed_calls.has_turned.swap(false, Ordering::Relaxed) {
+    if shared.timed_calls.has_turned.swap(false, Ordering::Relaxed) {
         drop(calls);
         *silent_ticks = 0;
         // A driver that only sleeps shows by a turn that it runs.
-        return link.inbox.waker()();
+        return shared.inbox.waker()();
     }
     *silent_ticks = silent_ticks.saturating_add(1);
     if *silent_ticks >= SILENT_TICKS {
         let late = calls.extract_if(.., |call| call.left.is_none()).collect();
         drop(calls);
-        give_up(link, late);
+        give_up(shared, late);
     }
 }
 
-fn give_up(link: &Link, late: Vec<Call>) {
+fn give_up(shared: &NodeShared, late: Vec<Call>) {
     let why = Refusal::Blocked { why: if log::is_writing() { BY_THE_LOG } else { BY_THE_PROGRAM } };
     let promises: BTreeSet<_> = late.iter().map(|call| call.promise.id()).collect();
     // The engine never sees these, so they have no effect, and do not pile up.
-    let withdrawn = link.inbox.withdraw(|request, promise| {
+    let withdrawn = shared.inbox.withdraw(|request, promise| {
         may_be_withdrawn(request) && promises.contains(&promise.downgrade().id())
     });
     withdrawn.into_iter().for_each(|promise| promise.refuse(why.clone()));
@@ -183,20 +183,20 @@ mod tests {
     use crate::driver::dropped_writes::DroppedWrites;
 
     fn without_driver() -> Handle {
-        let link = Link::new(NodeInfo::client(id("c")), &Limits::default(), None, Blocking, || ());
-        link.timed_calls.note_turn();
-        Handle::new(link.into(), 4 * TICK)
+        let shared = NodeShared::new(NodeInfo::client(id("c")), &Limits::default(), None, Blocking, || ());
+        shared.timed_calls.note_turn();
+        Handle::new(shared.into(), 4 * TICK)
     }
 
     fn ticks(handle: &Handle, silent_ticks: &mut u8, count: u8) {
-        (0..count).for_each(|_| tick(handle.link(), silent_ticks));
+        (0..count).for_each(|_| tick(handle.shared(), silent_ticks));
     }
 
     #[test]
     fn late_calls_end_by_what_the_engine_has_seen_of_them() {
         let (handle, mut silent, dropped) = (without_driver(), 0, DroppedWrites::default());
         let (mut seen, mut read) = (handle.set("seen", "v"), handle.get("k"));
-        let mut taken = handle.link().take_requests();
+        let mut taken = handle.shared().take_requests();
         assert!(!taken[0].2.report_drop(Ticket(7), &dropped));
         let (mut unseen, mut patient) = (handle.set("unseen", "v"), handle.with_timeout(99 * TICK).get("k"));
         let mut watch = handle.watched(diskeyval_proto::KeyRange::all(), 0.into());
@@ -210,7 +210,7 @@ mod tests {
         assert!(matches!(unseen.try_take(), Some(Err(Error::Refused(Refusal::Blocked { .. })))));
         assert!(matches!(released.try_take(), Some(Err(Error::Unknown(_)))));
         assert!(patient.try_take().is_none() && watch.try_take().is_none());
-        let left = handle.link().take_requests();
+        let left = handle.shared().take_requests();
         assert!(matches!(
             left[..],
             [(Request::Get { .. }, ..), (Request::Watch { .. }, ..), (Request::EndLease { .. }, ..)]
@@ -223,9 +223,9 @@ mod tests {
         let mut snapshot = handle.with_timeout(TICK).snapshot();
         for _ in 0..20 {
             ticks(&handle, &mut silent, SILENT_TICKS);
-            handle.link().timed_calls.note_turn();
+            handle.shared().timed_calls.note_turn();
         }
-        handle.link().take_requests().remove(0).2.keep(Ok(Answer::Snapshot(Ok(7))));
+        handle.shared().take_requests().remove(0).2.keep(Ok(Answer::Snapshot(Ok(7))));
         assert_eq!(snapshot.try_take(), Some(Ok(7)));
     }
 
@@ -235,8 +235,8 @@ mod tests {
         let _open = handle.get("k");
         for _ in 0..1000 {
             drop(handle.submit(Command::set("k", "v")));
-            drop(handle.link().take_requests());
+            drop(handle.shared().take_requests());
         }
-        assert!(lock(&handle.link().timed_calls.calls).capacity() <= 8);
+        assert!(lock(&handle.shared().timed_calls.calls).capacity() <= 8);
     }
 }

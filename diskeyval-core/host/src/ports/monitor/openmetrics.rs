@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 
 use diskeyval_proto::internal::{Age, BUCKETS, Measured, ProblemKind, StatusExt};
-use diskeyval_proto::{Metrics, Part, RoleName, Standing, Status};
+use diskeyval_proto::{MemberRole, Metrics, RaftRole, Standing, Status};
 
 use crate::command::Verdict;
 
@@ -97,7 +97,7 @@ fn node(status: &Status, text: &mut Text) {
         ("admitted", "1 if this node serves requests, as an admitted member or as an observer.", admitted),
         ("observer", "1 if this node serves through a member.", status.standing == Standing::Observer),
         ("voter", "1 if this node is an admitted voter.", status.standing == Standing::Member),
-        ("leader", "1 if this node leads.", status.role == RoleName::Leader),
+        ("leader", "1 if this node leads.", status.role == RaftRole::Leader),
         ("leader_known", "1 if this node knows a leader.", status.leader.is_some()),
         ("machine_trouble", "1 if the machine of this node has a problem.", status.trouble.is_some()),
     ] {
@@ -199,7 +199,7 @@ fn verdict(status: &Status, text: &mut Text) {
 
 /// Writes what a node knows of the members, with itself.
 fn members(status: &Status, text: &mut Text) {
-    let members = || status.members.iter().filter(|member| member.part != Part::Stranger);
+    let members = || status.members.iter().filter(|member| member.part != MemberRole::Stranger);
     let label = |name: &dyn Display| label("member", name);
     text.gauge(
         "member_voter",

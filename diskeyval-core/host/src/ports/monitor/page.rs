@@ -5,7 +5,7 @@ use std::fmt::Display;
 use bytesize::ByteSize;
 use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::{Hosts, StatusExt};
-use diskeyval_proto::{CertificateStatus, MemberStatus, Metrics, Part, Standing, Status};
+use diskeyval_proto::{CertificateStatus, MemberRole, MemberStatus, Metrics, Standing, Status};
 
 use crate::command::Verdict;
 
@@ -30,7 +30,7 @@ pub(super) fn page(status: &Status, metrics: &Metrics) -> String {
         (
             status.leader.as_ref() != Some(&one.node_id),
             !one.part.votes(),
-            one.part == Part::Stranger,
+            one.part == MemberRole::Stranger,
             one.host_name.as_ref().map(|host| (host.len(), host)),
         )
     });
@@ -103,16 +103,16 @@ fn quota(status: &Status) -> String {
 fn member(status: &Status, member: &MemberStatus) -> String {
     let role = match member.part {
         _ if status.leader.as_ref() == Some(&member.node_id) => "leader",
-        Part::Voter => "voter",
-        Part::Coming => "new voter",
-        Part::Going => "leaving voter",
-        Part::Learner => "learner",
-        Part::Stranger => "observer",
+        MemberRole::Voter => "voter",
+        MemberRole::Incoming => "new voter",
+        MemberRole::Outgoing => "leaving voter",
+        MemberRole::Learner => "learner",
+        MemberRole::Stranger => "observer",
         _ => "unknown",
     };
     let lag =
         match member.matched.map(|matched| status.commit_index.0.saturating_sub(matched.0)).or(member.lag) {
-            None if member.part == Part::Stranger => String::new(),
+            None if member.part == MemberRole::Stranger => String::new(),
             None => "?".into(),
             Some(0) => "none".into(),
             Some(1) => "1 entry".into(),

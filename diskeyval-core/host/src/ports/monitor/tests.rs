@@ -4,7 +4,7 @@ mod text;
 
 use diskeyval_proto::internal::fixtures::node;
 use diskeyval_proto::testkit::id;
-use diskeyval_proto::{CertificateStatus, Certificates, Index, Refusal, RoleName};
+use diskeyval_proto::{CertificateStatus, Certificates, Index, RaftRole, Refusal};
 
 use super::http::Target;
 use super::*;
@@ -268,7 +268,7 @@ fn the_page_reports_problems_and_not_the_usual_lag_under_load() {
     status.members[1].linked = false;
     status.members[1].trouble = Some("connection refused".into());
     assert!(!said(&status).contains("nothing is wrong") && said(&status).contains("connection refused"));
-    (status.leader, status.role) = (None, RoleName::Follower);
+    (status.leader, status.role) = (None, RaftRole::Follower);
     let page = said(&status);
     assert!(page.contains("No leader") && page.contains("1 of 2 members within reach"), "{page}");
 }

@@ -148,14 +148,14 @@ pub(super) fn serve(
     mut wait_for_events: impl FnMut(&mut PortWait) -> io::Result<()>,
 ) {
     let listener = Listener::new(listeners, wakeup.clone(), server, accept_errors);
-    let (link, weak) = (node.link(), Arc::downgrade(&listener));
-    lock(&listener).accept_errors.count_in(link.inbox.troubles.clone());
-    lock(&listener).load = link.inbox.redis_load.clone();
-    link.redis_callers.get_or_init(|| {
+    let (shared, weak) = (node.shared(), Arc::downgrade(&listener));
+    lock(&listener).accept_errors.count_in(shared.inbox.troubles.clone());
+    lock(&listener).load = shared.inbox.redis_load.clone();
+    shared.redis_callers.get_or_init(|| {
         Box::new(move || weak.upgrade().map(|listener| lock(&listener).server.callers()).unwrap_or_default())
     });
     let (mut wait, mut buffer) = (PortWait::new(poll, wakeup.clone()), vec![0; READ_BYTES]);
-    report_early_end(&link.inbox.troubles, || {
+    report_early_end(&shared.inbox.troubles, || {
         loop {
             wait_for_events(&mut wait)?;
             if wakeup.is_closed() {
@@ -273,7 +273,7 @@ impl Listener {
     /// Closes the listeners once the node refuses all calls. Libraries try again after a refused connection, but not after a refused
     /// call. So this comes before a client is accepted, and before one is disconnected.
     fn stop_listening_if_node_ends(&mut self, node: &Handle) {
-        if node.link().inbox.is_stopping() {
+        if node.shared().inbox.is_stopping() {
             self.listeners.clear();
         }
     }

@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use diskeyval_proto::internal::{BatchExt, ChainLink};
-use diskeyval_proto::{Batch, Error, KeyRange, Part, Read, Status};
+use diskeyval_proto::{Batch, Error, KeyRange, MemberRole, Read, Status};
 use diskeyval_redis::{Answer, Ask, RequestId};
 
 use crate::api::handle::Handle;
@@ -55,6 +55,6 @@ fn answer<T>(
 /// Returns the other members, and whether the node is connected to each.
 fn links(Status { node_id, members, .. }: Status) -> BTreeMap<diskeyval_proto::NodeId, bool> {
     let others =
-        members.into_iter().filter(|member| member.node_id != node_id && member.part != Part::Stranger);
+        members.into_iter().filter(|member| member.node_id != node_id && member.part != MemberRole::Stranger);
     others.map(|member| (member.node_id, member.linked)).collect()
 }

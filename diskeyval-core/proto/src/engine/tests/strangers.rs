@@ -14,7 +14,7 @@ use crate::raft::{Append, DurableMessage, Heartbeat, LeaderMessage, Outgoing, Vo
 use crate::store::folder::Folder;
 use crate::transport::wire;
 use crate::types::{
-    CloseReason, ClusterId, Config, ConnId, EntryId, FileName, Incarnation, Index, NodeId, RoleName,
+    CloseReason, ClusterId, Config, ConnId, EntryId, FileName, Incarnation, Index, NodeId, RaftRole,
     Settings, Term,
 };
 
@@ -107,7 +107,7 @@ fn a_leader_ignores_the_claims_of_a_provisional_peer() {
     for (conn, lie) in (1..).zip(&lies) {
         connect(&mut node, conn, "stranger");
         send_after_hello(&mut node, cluster, conn, "stranger", core::slice::from_ref(lie));
-        assert_eq!((node.halted.clone(), node.engine.status().role), (None, RoleName::Leader), "{lie:x?}");
+        assert_eq!((node.halted.clone(), node.engine.status().role), (None, RaftRole::Leader), "{lie:x?}");
     }
     assert!(!node.events.contains(&Event::Removed));
     assert!(node.engine.status().term < term);

@@ -15,23 +15,25 @@ use crate::small::SmallSort;
 use crate::transport::PeerState;
 use crate::types::status::PUT_BACK;
 use crate::types::{
-    Activity, Configuration, Latencies, MemberStatus, Membership, NodeId, Part, Refusal, RoleName, SlowDisks,
-    Standing, Status, StorageKind,
+    Activity, Configuration, Latencies, MemberRole, MemberStatus, Membership, NodeId, RaftRole, Refusal,
+    SlowDisks, Standing, Status, StorageKind,
 };
 
 /// Returns the role of a node in the configuration in force.
-fn part(configuration: Configuration<'_>, id: &NodeId) -> Part {
+fn part(configuration: Configuration<'_>, id: &NodeId) -> MemberRole {
     let members = match configuration {
-        Configuration::ByName(names) => return if names.contains(id) { Part::Voter } else { Part::Stranger },
+        Configuration::ByName(names) => {
+            return if names.contains(id) { MemberRole::Voter } else { MemberRole::Stranger };
+        }
         Configuration::Seats(_, members) => members,
     };
     let is_going = members.outgoing.iter().any(|seat| seat.id == *id);
     match (members.seat(id).is_some(), is_going) {
-        (true, false) if members.is_joint() => Part::Coming,
-        (true, _) => Part::Voter,
-        (false, true) => Part::Going,
-        (false, false) if members.learner(id).is_some() => Part::Learner,
-        (false, false) => Part::Stranger,
+        (true, false) if members.is_joint() => MemberRole::Incoming,
+        (true, _) => MemberRole::Voter,
+        (false, true) => MemberRole::Outgoing,
+        (false, false) if members.learner(id).is_some() => MemberRole::Learner,
+        (false, false) => MemberRole::Stranger,
     }
 }
 
@@ -61,7 +63,9 @@ pub(in crate::engine) fn status(engine: &Engine) -> Status {
     let mut observers =
         reported.as_ref().map_or_else(|| engine.rosters.observers(), |status| status.observers.clone());
     observers.retain(|observer| {
-        !members.iter().any(|member| member.node_id == observer.node_id && member.part != Part::Stranger)
+        !members
+            .iter()
+            .any(|member| member.node_id == observer.node_id && member.part != MemberRole::Stranger)
     });
     let slow = slow_disks(engine);
     let (leader, term) = engine.leader_and_term();
@@ -152,7 +156,7 @@ fn as_observed(
     linked_member: Option<&NodeId>,
     reported: &[MemberStatus],
 ) -> Vec<MemberStatus> {
-    members.retain(|member| member.part != Part::Stranger || member.node_id == engine.own.id);
+    members.retain(|member| member.part != MemberRole::Stranger || member.node_id == engine.own.id);
     for member in members.iter_mut().filter(|member| member.node_id != engine.own.id) {
         member.linked = linked_member == Some(&member.node_id);
         member.trouble = None;
@@ -206,11 +210,11 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
     let admitted_incarnation = |id: &NodeId| seat_of(id).and_then(|seat| seat.bound);
     let own_part = match configuration {
         // Only its contacts and the node itself are listed here, not members.
-        Configuration::ByName(_) if engine.settings.joins => Part::Stranger,
+        Configuration::ByName(_) if engine.settings.joins => MemberRole::Stranger,
         configuration => part(configuration, &engine.own.id),
     };
-    let lag = |id: &NodeId, part: Part| {
-        if part == Part::Stranger {
+    let lag = |id: &NodeId, part: MemberRole| {
+        if part == MemberRole::Stranger {
             None
         } else {
             engine.peer_facts.lag_of(id, &engine.raft, &engine.transport)
@@ -359,7 +363,7 @@ fn as_member(engine: &Engine) -> Standing {
 /// Returns `true` for a restarted voter that finds no leader. It cannot apply its admission before there is one, and what it lacks is a
 /// majority. Beside a leader, the stored log does not count, since the node would be healthy while it catches up.
 fn is_seated_candidate(engine: &Engine) -> bool {
-    matches!(engine.raft.role(), RoleName::PreCandidate | RoleName::Candidate)
+    matches!(engine.raft.role(), RaftRole::PreCandidate | RaftRole::Candidate)
         && engine.facts().belonging() == Belonging::Seated
         && engine.raft.is_bootstrapped()
         && engine.transport.original().is_none()

@@ -27,7 +27,7 @@ fn one_status_explains_a_missing_leader() {
             |all| {
                 nobody_leads(all);
                 loses(all, 2, 1, REFUSED);
-                all[1].role = RoleName::PreCandidate;
+                all[1].role = RaftRole::PreCandidate;
                 only(all, 2);
             },
             "no leader: 2 of 3 members within reach of node-2 (node-1: connection refused); node-2 reaches a majority, so an \
@@ -36,7 +36,7 @@ fn one_status_explains_a_missing_leader() {
         (
             |all| {
                 nobody_leads(all);
-                all[1].role = RoleName::Candidate;
+                all[1].role = RaftRole::Candidate;
                 all[1].members[0].trouble = Some("it restarted without its memory".into());
                 all[1].members[2].seat = None;
                 only(all, 2);

@@ -36,7 +36,7 @@ fn discovery(status: &mut Status) -> &mut DiscoveryStatus {
     status.discovery.as_mut().expect("it uses discovery")
 }
 
-fn add_member(status: &mut Status, name: &str, part: Part) {
+fn add_member(status: &mut Status, name: &str, part: MemberRole) {
     status.members.push(MemberStatus { node_id: id(name), part, ..status.members[2].clone() });
 }
 
@@ -51,7 +51,7 @@ fn place(status: &mut Status, zones: &[&str]) {
 /// Returns a fourth replica that serves through the second node.
 fn observer() -> Status {
     let mut status = discovering(2);
-    add_member(&mut status, "node-4", Part::Stranger);
+    add_member(&mut status, "node-4", MemberRole::Stranger);
     (status.node_id, status.standing) = (id("node-4"), Standing::Observer);
     for (member, linked) in status.members.iter_mut().zip([false, true, false, true]) {
         (member.linked, member.seat) = (linked, None);
@@ -90,11 +90,11 @@ fn a_replica_that_waits_gives_its_reason_once() {
 #[test]
 fn too_few_voters_are_a_problem_only_with_discovery() {
     let mut status = discovering(2);
-    status.members[2].part = Part::Learner;
+    status.members[2].part = MemberRole::Learner;
     assert_eq!(listed(&status), ["too_few_voters: the cluster has 2 of 3 voters: start more replicas"]);
     assert_eq!(tolerated_failures(&status), Some(0));
     assert_eq!(listed(&Status { discovery: None, ..status.clone() }), [""; 0]);
-    status.members[2].part = Part::Coming;
+    status.members[2].part = MemberRole::Incoming;
     assert_eq!(listed(&status), [""; 0]);
 }
 
@@ -109,7 +109,7 @@ fn a_majority_in_one_zone_is_a_problem_if_the_members_have_another_zone() {
         (&["a", "a", "a", "b"], true),
     ] {
         let mut status = discovering(2);
-        add_member(&mut status, "node-4", Part::Learner);
+        add_member(&mut status, "node-4", MemberRole::Learner);
         place(&mut status, zones);
         assert_eq!(kinds(&status), Vec::from_iter(is_problem.then_some("majority_in_zone")), "{zones:?}");
     }
@@ -122,7 +122,7 @@ fn a_majority_in_one_zone_is_a_problem_if_the_members_have_another_zone() {
 fn a_majority_on_one_machine_is_a_problem_if_the_members_have_another_machine() {
     let on = |machines: &[&str]| {
         let mut status = discovering(2);
-        add_member(&mut status, "node-4", Part::Learner);
+        add_member(&mut status, "node-4", MemberRole::Learner);
         status
             .members
             .iter_mut()
@@ -182,7 +182,7 @@ fn a_quota_is_near_and_then_full() {
 fn the_leader_lists_a_learner_that_is_down() {
     for (number, expected) in [(1, &["member_down"][..]), (2, &[])] {
         let mut status = node(number);
-        add_member(&mut status, "node-4", Part::Learner);
+        add_member(&mut status, "node-4", MemberRole::Learner);
         disconnect(&mut status, 3);
         assert_eq!((&kinds(&status)[..], tolerated_failures(&status)), (expected, Some(1)));
     }
@@ -221,12 +221,12 @@ fn only_voters_that_work_count_for_the_tolerated_failures() {
         |status| status.latencies.slow.peers = vec![(id("node-2"), LONG)],
         |status| status.latencies.slow.fsync = Some(LONG),
         // The old voters are three, and the new ones five.
-        |status| status.members[3..].iter_mut().for_each(|member| member.part = Part::Coming),
+        |status| status.members[3..].iter_mut().for_each(|member| member.part = MemberRole::Incoming),
     ];
     let mut five = node(1);
     assert_eq!(tolerated_failures(&five), Some(1));
-    add_member(&mut five, "node-4", Part::Voter);
-    add_member(&mut five, "node-5", Part::Voter);
+    add_member(&mut five, "node-4", MemberRole::Voter);
+    add_member(&mut five, "node-5", MemberRole::Voter);
     assert_eq!(tolerated_failures(&five), Some(2));
     for (row, fault) in faults.into_iter().enumerate() {
         let mut status = five.clone();

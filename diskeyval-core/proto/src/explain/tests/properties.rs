@@ -28,7 +28,7 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
     let matched = prop::option::of(prop_oneof![0..4u64, Just(u64::MAX)].prop_map(Index));
     (some_id(), seat, any::<[bool; 2]>(), trouble, matched, heard).prop_map(
         |(node_id, seat, [linked, disk_full], trouble, matched, heard)| MemberStatus {
-            part: Part::Voter,
+            part: MemberRole::Voter,
             node_id,
             address: "x:1".into(),
             seat,
@@ -51,10 +51,10 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
 
 fn some_status() -> impl Strategy<Value = Status> {
     let role = prop_oneof![
-        Just(RoleName::Follower),
-        Just(RoleName::PreCandidate),
-        Just(RoleName::Candidate),
-        Just(RoleName::Leader),
+        Just(RaftRole::Follower),
+        Just(RaftRole::PreCandidate),
+        Just(RaftRole::Candidate),
+        Just(RaftRole::Leader),
     ];
     let number = || prop_oneof![0..3u64, Just(u64::MAX)];
     let who = (some_id(), 0..3u128, prop::option::of(0..2u128), standings(), role);

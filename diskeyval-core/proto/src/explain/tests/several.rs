@@ -12,7 +12,7 @@ fn several_statuses_show_the_leader() {
         ),
         (
             |all| {
-                all[1].role = RoleName::Leader;
+                all[1].role = RaftRole::Leader;
                 all[1].leader = Some(id("node-2"));
                 all[1].term = Term(8);
                 all[2].leader = Some(id("node-2"));
@@ -22,7 +22,7 @@ fn several_statuses_show_the_leader() {
         ),
         (
             |all| {
-                all[1].role = RoleName::Leader;
+                all[1].role = RaftRole::Leader;
                 all[1].leader = Some(id("node-2"));
                 all[1].term = Term(6);
                 all[2].leader = Some(id("node-2"));
@@ -32,7 +32,7 @@ fn several_statuses_show_the_leader() {
         ),
         (
             |all| {
-                all[1].role = RoleName::Leader;
+                all[1].role = RaftRole::Leader;
                 all[1].leader = Some(id("node-2"));
             },
             "node-1 and node-2 lead in term 7, which must never be; there is a leader, node-1, in term 7",
@@ -48,7 +48,7 @@ fn several_statuses_show_the_leader() {
             |all| {
                 all[2].leader = None;
                 all[2].term = Term(8);
-                all[2].role = RoleName::Candidate;
+                all[2].role = RaftRole::Candidate;
             },
             "there is a leader, node-1, in term 7; node-3 knows no leader; node-3 stands for election in term 8",
         ),
@@ -139,9 +139,9 @@ fn several_statuses_show_whether_there_is_a_majority() {
                 nobody_leads(all);
                 for (one, other) in [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)] {
                     loses(all, one, other, SILENT);
-                    all[one - 1].role = RoleName::PreCandidate;
+                    all[one - 1].role = RaftRole::PreCandidate;
                 }
-                all[1].role = RoleName::Candidate;
+                all[1].role = RaftRole::Candidate;
             },
             "no leader: 3 of 3 members are up, but none reaches a majority (1 at the most, itself included); node-1 and \
              node-3 ask whether they would be elected after term 7; node-2 stands for election in term 7; node-2 and node-3 \
@@ -311,7 +311,7 @@ fn while_the_voters_change_the_old_and_the_new_ones_need_a_majority_each() {
         |all| {
             nobody_leads(all);
             for status in &mut *all {
-                status.members[2].part = Part::Going;
+                status.members[2].part = MemberRole::Outgoing;
             }
             all[0].standing = Standing::Damaged("wal-1 is damaged".into());
             for number in [2, 3] {

@@ -12,7 +12,7 @@ use crate::engine::tests::harness::Node;
 use crate::io::{Answer, Effect, Input, Request};
 use crate::kv::View;
 use crate::store::folder::Folder;
-use crate::store::{Origin, Record, Store};
+use crate::store::{Origin, Record, Storage};
 use crate::testkit::id;
 use crate::types::{
     Command, Config, Entry, FileName, Index, Instant, Owner, Seat, StorageKind, Term, Ticket, Write,
@@ -52,7 +52,7 @@ fn origin() -> Origin {
 }
 
 /// Writes records, each durable before the next.
-fn write(folder: &mut Folder, store: &mut Store, entries: impl Iterator<Item = u64>) {
+fn write(folder: &mut Folder, store: &mut Storage, entries: impl Iterator<Item = u64>) {
     entries.for_each(|index| keep(folder, store, [entry(index, 1)]));
 }
 
@@ -61,7 +61,7 @@ fn entry(index: u64, term: u64) -> Record {
 }
 
 /// Writes records that become durable at once.
-fn keep<const N: usize>(folder: &mut Folder, store: &mut Store, records: [Record; N]) {
+fn keep<const N: usize>(folder: &mut Folder, store: &mut Storage, records: [Record; N]) {
     for record in records {
         let _ = store.record(|| record);
     }
@@ -69,7 +69,7 @@ fn keep<const N: usize>(folder: &mut Folder, store: &mut Store, records: [Record
 }
 
 /// Writes a snapshot of the state after this entry, and adds it to the superblock.
-fn keep_state(folder: &mut Folder, store: &mut Store, last: EntryId) {
+fn keep_state(folder: &mut Folder, store: &mut Storage, last: EntryId) {
     let mut encoder = Encoder::new(Snapshot { last, ..state(last.index.0) });
     store.begin_snapshot(encoder.last());
     while !encoder.is_done() {

@@ -302,7 +302,7 @@ mod tests {
     use super::*;
     use crate::io::DiskError;
     use crate::store::folder::Folder;
-    use crate::store::{Opening, Origin, Recalled, Record, Store};
+    use crate::store::{Opening, Origin, Recalled, Record, Storage};
     use crate::testkit::id;
     use crate::types::{Incarnation, StorageKind, Term};
 
@@ -336,7 +336,7 @@ mod tests {
         }
         // More than the preallocated segment has space for.
         let log = 1 << 20;
-        let mut is_due = |store: &mut Store, seconds: usize, has_room: bool| {
+        let mut is_due = |store: &mut Storage, seconds: usize, has_room: bool| {
             (0..seconds).any(|_| {
                 now = now + PAUSE;
                 store.wake(now);
@@ -370,7 +370,8 @@ mod tests {
                 store.done(op, folder.perform(&what));
             }
         }
-        let (mut opening, mut store) = (Opening::new(origin()), Store::new(StorageKind::Disk, Duration::MAX));
+        let (mut opening, mut store) =
+            (Opening::new(origin()), Storage::new(StorageKind::Disk, Duration::MAX));
         let found = loop {
             if let Some(found) = store.open(&mut opening) {
                 break found;

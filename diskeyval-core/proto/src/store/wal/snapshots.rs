@@ -138,7 +138,7 @@ mod tests {
     use super::*;
     use crate::kv::{Encoder, Machine, Snapshot as State};
     use crate::store::folder::Folder;
-    use crate::store::{Opening, Origin, Record, Store};
+    use crate::store::{Opening, Origin, Record, Storage};
     use crate::types::{
         ClusterId, Entry, Genesis, Incarnation, Index, Membership, NodeId, Payload, Seat, StorageKind, Term,
     };
@@ -161,7 +161,7 @@ mod tests {
     }
 
     /// Carries out one operation. The directory must be valid after each of them.
-    fn step(store: &mut Store, folder: &mut Folder, ops: &mut Vec<(crate::types::OpId, DiskOp)>) -> bool {
+    fn step(store: &mut Storage, folder: &mut Folder, ops: &mut Vec<(crate::types::OpId, DiskOp)>) -> bool {
         ops.extend(store.take_ops());
         if ops.is_empty() {
             return false;

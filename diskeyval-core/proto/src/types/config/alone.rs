@@ -57,7 +57,7 @@ pub fn without_cluster(config: &Config) -> Result<Config, ConfigError> {
         advertise: None,
         join: false,
         bootstrap: true,
-        tls_from: None,
+        secret: None,
         tls: None,
         tls_files: None,
         ..config.clone().listen(LOOPBACK, 0)

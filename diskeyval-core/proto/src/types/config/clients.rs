@@ -151,8 +151,8 @@ pub struct ClientConfig {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls_files: Option<TlsFiles>,
     /// The secret of the cluster, in place of `tls` or `tls_files`. Default: none.
-    #[serde(rename = "secret", default, skip_serializing_if = "Option::is_none")]
-    pub tls_from: Option<Secret>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<Secret>,
     /// Time limit of a read or write. Default: 2 s.
     #[serde(rename = "timeoutMs", with = "super::millis", default = "default::proposal_timeout")]
     pub timeout: Duration,
@@ -177,7 +177,7 @@ impl ClientConfig {
             nodes: Vec::new(),
             tls: None,
             tls_files: None,
-            tls_from: None,
+            secret: None,
             timeout: default::proposal_timeout(),
             instance: None,
         })
@@ -245,7 +245,7 @@ impl ClientConfig {
             let why = "it is given both as text (`tls`) and as a file (`tls_files`): give one of them".into();
             return Err(ConfigError::BadTls { part: "cert", why });
         }
-        super::secret::check_alone(self.tls_from.as_ref(), self.tls.is_some() || self.tls_files.is_some())?;
+        super::secret::check_alone(self.secret.as_ref(), self.tls.is_some() || self.tls_files.is_some())?;
         let session_ttl = Duration::from_secs(60);
         Ok(ClientSettings {
             name: NodeId::new(&self.name)?,

@@ -40,13 +40,13 @@ impl Config {
     /// Derives all certificates from the secret in this file, which `diskeyval secret` makes.
     #[must_use]
     pub fn secret_file(self, path: &str) -> Config {
-        Config { tls_from: Some(Secret::File(path.to_string())), ..self }
+        Config { secret: Some(Secret::File(path.to_string())), ..self }
     }
 
     /// Works like [`secret_file`](Config::secret_file), with the content of that file.
     #[must_use]
     pub fn secret(self, text: &str) -> Config {
-        Config { tls_from: Some(Secret::Text(text.to_string())), ..self }
+        Config { secret: Some(Secret::Text(text.to_string())), ..self }
     }
 }
 
@@ -55,12 +55,12 @@ impl ClientConfig {
     /// client, and as a node.
     #[must_use]
     pub fn secret_file(self, path: &str) -> ClientConfig {
-        ClientConfig { tls_from: Some(Secret::File(path.to_string())), ..self }
+        ClientConfig { secret: Some(Secret::File(path.to_string())), ..self }
     }
 
     /// Works like [`secret_file`](ClientConfig::secret_file), with the content of that file.
     #[must_use]
     pub fn secret(self, text: &str) -> ClientConfig {
-        ClientConfig { tls_from: Some(Secret::Text(text.to_string())), ..self }
+        ClientConfig { secret: Some(Secret::Text(text.to_string())), ..self }
     }
 }

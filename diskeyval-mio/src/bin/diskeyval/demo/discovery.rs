@@ -10,7 +10,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 use std::{fmt, thread};
 
-use diskeyval_mio::Part;
+use diskeyval_mio::MemberRole;
 use diskeyval_sim::{History, check};
 
 use super::interrupt::Interrupt;
@@ -45,9 +45,9 @@ fn replace_all(platform: &mut Platform) -> Result<(), String> {
 
 fn lose_two_voters(platform: &mut Platform) -> Result<(), String> {
     platform.scale_to(5)?;
-    platform.kill_one(Part::Voter)?;
+    platform.kill_one(MemberRole::Voter)?;
     platform.pause(BETWEEN_LOSSES)?;
-    platform.kill_one(Part::Voter)?;
+    platform.kill_one(MemberRole::Voter)?;
     platform.wait_until_mended()
 }
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use diskeyval_core::host::StartError;
 use diskeyval_core::{
-    Command, Config, Error, Event, Member, MemberStatus, NodeId, Obstacle, Part, Refusal, Standing, Tls,
+    Command, Config, Error, Event, Member, MemberRole, MemberStatus, NodeId, Obstacle, Refusal, Standing, Tls,
 };
 
 use super::calls::{Cluster, Events, Node, Recoverable, called};
@@ -237,7 +237,7 @@ pub(super) fn known(by: &Node, name: &str) -> Option<MemberStatus> {
     by.members().expect("it runs").into_iter().find(|member| member.node_id.as_str() == name)
 }
 
-pub(super) fn part(by: &Node, name: &str) -> Option<Part> {
+pub(super) fn part(by: &Node, name: &str) -> Option<MemberRole> {
     known(by, name).map(|member| member.part)
 }
 

@@ -1,6 +1,6 @@
 //! Commits, and the match indexes that leaders have for their followers.
 
-use diskeyval_core::{Event, RoleName};
+use diskeyval_core::{Event, RaftRole};
 use diskeyval_proto::inspect::{Belief, Vitals};
 
 use super::super::findings::Findings;
@@ -14,8 +14,8 @@ impl Facts {
         let Some(place) = self.tree.at(self.nodes[at].now.last, vitals.commit.0) else { return };
         // A leader that commits its own removal is no longer the leader at the end of its turn.
         let before = self.nodes[at].vitals;
-        let has_led = before.role == RoleName::Leader && before.term == vitals.term && self.is_out(at);
-        let leads = vitals.role == RoleName::Leader || has_led;
+        let has_led = before.role == RaftRole::Leader && before.term == vitals.term && self.is_out(at);
+        let leads = vitals.role == RaftRole::Leader || has_led;
         if leads {
             self.comparisons.commits += 1;
             self.check_majority(at, place, findings);

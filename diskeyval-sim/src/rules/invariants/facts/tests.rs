@@ -120,7 +120,7 @@ impl Script {
         let now = self.facts.nodes[node].now;
         let last = self.facts.tree.entry(now.last);
         Vitals {
-            role: if self.leads[node] { RoleName::Leader } else { RoleName::Follower },
+            role: if self.leads[node] { RaftRole::Leader } else { RaftRole::Follower },
             term: Term(now.term),
             last: EntryId { index: Index(last.index), term: Term(last.term) },
             commit: Index(self.commits[node]),

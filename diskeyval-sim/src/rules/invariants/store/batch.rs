@@ -9,7 +9,7 @@ use diskeyval_proto::inspect::operation::{
 };
 
 use super::expiry::Expiries;
-use super::{Sent, Store, WriteId};
+use super::{Sent, StoreModel, WriteId};
 
 /// A key with its revision and value; `None` if there is no such key.
 type State = Option<(u64, Bytes)>;
@@ -95,7 +95,7 @@ impl Changes {
     }
 }
 
-impl Store {
+impl StoreModel {
     /// Carries out a batch, of a client if it was one. Returns the result of each operation.
     pub(super) fn execute_batch(&mut self, batch: &Batch, client: Option<u128>) -> Vec<OpResult> {
         let mut results = Vec::new();

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use diskeyval_core::{Batch, Command, Expect, OpResult, Outcome};
 use diskeyval_proto::inspect::OfClient;
 
-use super::{Sent, Store, id_of};
+use super::{Sent, StoreModel, id_of};
 
 /// The largest difference between the number of a write and the low-water mark of its session.
 const WINDOW: u64 = 8192;
@@ -27,7 +27,7 @@ impl Written {
     }
 }
 
-impl Store {
+impl StoreModel {
     /// Returns whether the entry that an outcome names has done just what a command does. An observer sends commands as batches.
     pub(crate) fn is_outcome_of(&self, command: &Command, outcome: &Outcome) -> bool {
         let (key, revision) = (command.key(), outcome.revision());

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use diskeyval_core::{Expiry, LeaseId, OpResult};
 use diskeyval_proto::internal::SmallSort;
 
-use super::Store;
+use super::StoreModel;
 use super::clients::Written;
 use crate::schedule::plan::KEYS_OF_A_TICK;
 
@@ -133,7 +133,7 @@ impl Expiries {
     }
 }
 
-impl Store {
+impl StoreModel {
     /// Returns whether a lease has not ended.
     pub(crate) fn has_lease(&self, lease: LeaseId) -> bool {
         self.expiries.leases.contains_key(&lease)

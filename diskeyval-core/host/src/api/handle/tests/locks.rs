@@ -222,5 +222,5 @@ fn callers_that_give_up_leave_one_request_for_a_while() {
     assert_eq!((world.open.len(), world.run_alone(other.len())), (2, Ok(1)));
     world.advance(Duration::from_secs(61));
     assert_eq!(world.open.len(), 1, "only the holder watches");
-    assert_eq!(Arc::strong_count(&other.link), 2, "only the test and its world have the link");
+    assert_eq!(Arc::strong_count(&other.shared), 2, "only the test and its world have the link");
 }

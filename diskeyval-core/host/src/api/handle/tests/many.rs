@@ -25,7 +25,7 @@ async fn keep(node: Handle, kind: &str, name: String) -> Result<(), Error> {
         "lock" => node.lock(name, TTL).await?.lease().lost().await,
         "waiter" => drop((node.lock("one", TTL).await?, pending::<()>().await)),
         "registration" => node.register(name, "here", TTL).await?,
-        _ => drop(node.link.published.wait(|state| state.end.clone()).await),
+        _ => drop(node.shared.published.wait(|state| state.end.clone()).await),
     }
     Ok(())
 }

@@ -72,12 +72,12 @@ struct Caller {
     /// The keys that a remote client has to fetch for this caller.
     fetched: Vec<Bytes>,
     /// The link after this caller's commit, and its state. The next caller takes both away, so a chain never forks.
-    next: Option<Box<(Link, State)>>,
+    next: Option<Box<(InChain, State)>>,
 }
 
 /// The place of a transaction in a chain.
 #[derive(Clone, Copy)]
-struct Link {
+struct InChain {
     place: ChainLink,
     last_position: u8,
     /// The bytes of the commits before it.
@@ -112,7 +112,7 @@ pub(super) struct Places<'h> {
     /// The revision of the state that the caller has read before it queued.
     first_read: u64,
     /// The place of its present attempt in a chain.
-    link: Option<Link>,
+    link: Option<InChain>,
     /// How its last attempt has failed, if that had a predecessor.
     failure: Option<Failure>,
     /// It has stopped waiting for the callers before it.
@@ -131,7 +131,7 @@ impl<'h> Places<'h> {
     /// Enters the queues of the keys that a transaction has updated in this state.
     pub(super) fn enter(handle: &'h Handle, updated: &[Updated], state: &State) -> Places<'h> {
         let hashes: Vec<u64> = updated.iter().map(|(hash, _)| *hash).collect();
-        let mut queues = lock(&handle.link.transaction_queues.0);
+        let mut queues = lock(&handle.shared.transaction_queues.0);
         if queues.of_keys.len() > 2 * queues.kept + IDLE_KEYS {
             queues.of_keys.retain(|_, queue| !queue.callers.is_empty());
             queues.kept = queues.of_keys.len();
@@ -151,7 +151,7 @@ impl<'h> Places<'h> {
     }
 
     fn queues(&self) -> MutexGuard<'h, Queues> {
-        lock(&self.handle.link.transaction_queues.0)
+        lock(&self.handle.shared.transaction_queues.0)
     }
 
     /// Takes the turn of this caller, if it has come. Otherwise `waker` is woken when it may have.
@@ -249,13 +249,13 @@ impl<'h> Places<'h> {
             let place = ChainLink { position: link.place.position + 1, ..link.place };
             let mut queues = self.queues();
             queues.callers.entry(self.caller).or_default().next =
-                Some(Box::new((Link { place, bytes, ..link }, after)));
+                Some(Box::new((InChain { place, bytes, ..link }, after)));
             self.wake_successors(queues);
         }
         sent
     }
 
-    fn begin_chain(&self) -> Link {
+    fn begin_chain(&self) -> InChain {
         let mut queues = self.queues();
         let chain = queues.next_number();
         queues.open_chains.insert(chain);
@@ -265,7 +265,7 @@ impl<'h> Places<'h> {
             }
             Failure::Refused => true,
         });
-        Link {
+        InChain {
             place: ChainLink { chain, position: 0 },
             last_position: if is_short { 1 } else { u8::MAX },
             bytes: 0,

@@ -4,7 +4,7 @@ use super::*;
 use crate::explain::problems::{ProblemKind, problems};
 use crate::io::LockEntry;
 use crate::kv::{BackupReader, Scan};
-use crate::types::{MemberChange, MemberStatus, Part};
+use crate::types::{MemberChange, MemberRole, MemberStatus};
 
 /// What may differ between an observer and a learner.
 const MAY_DIFFER: [&str; 4] = ["standing", "linked", "TransferLeadership", "ChangeMembers"];
@@ -29,7 +29,7 @@ fn facts_of_status(status: &Status, revision: u64) -> Facts {
         own node_id, incarnation, model_bytes, released_index, log_bytes, members, discovery, latencies, revision_ages, history_after, callers,
         observers, activity
     }));
-    for member in status.members.iter().filter(|member| member.part != Part::Stranger) {
+    for member in status.members.iter().filter(|member| member.part != MemberRole::Stranger) {
         facts.extend(fields!(member, MemberStatus {
             node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, zone,
             host_name, machine, secrets; own

@@ -3,7 +3,7 @@
 use super::*;
 
 /// One segment, so that no file is removed.
-fn one_segment() -> (Folder, Store) {
+fn one_segment() -> (Folder, Storage) {
     let mut folder = Folder::default();
     let mut store = folder.open(Origin { segment_bytes: 1 << 20, ..origin() }, Duration::MAX);
     store.set_cluster(FORMER);

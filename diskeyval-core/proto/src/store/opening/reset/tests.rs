@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::*;
 use crate::io::DiskDone;
 use crate::store::folder::Folder;
-use crate::store::{Recalled, Record, Store};
+use crate::store::{Recalled, Record, Storage};
 use crate::types::{Incarnation, StorageFault, StorageKind};
 
 const FORMER: Incarnation = Incarnation(4);
@@ -34,7 +34,7 @@ fn go_on(
     folder: &mut Folder,
     most: usize,
 ) -> (Option<Result<Recalled, StorageFault>>, Option<CompletedReset>, usize) {
-    let mut store = Store::new(StorageKind::Disk, core::time::Duration::MAX);
+    let mut store = Storage::new(StorageKind::Disk, core::time::Duration::MAX);
     let (mut count, mut begun) = (0, None);
     loop {
         if let Some(recalled) = store.open(&mut opening) {

@@ -224,7 +224,7 @@ fn join(config: &mut Config, member: &str) -> Result<(), Unusable> {
 }
 
 fn set_secret(config: &mut Config, secret: Secret) {
-    (config.tls, config.tls_files, config.tls_from) = (None, None, Some(secret));
+    (config.tls, config.tls_files, config.secret) = (None, None, Some(secret));
 }
 
 /// Takes the certificate files of the node's id from a directory, in place of other credentials.
@@ -233,7 +233,7 @@ pub fn use_certificates(config: &mut Config, dir: &str) {
     let mut files =
         TlsFiles::at(&format!("{dir}/{id}.pem"), &format!("{dir}/{id}-key.pem"), &format!("{dir}/ca.pem"));
     files.look_every = config.tls_files.as_ref().unwrap_or(&files).look_every;
-    (config.tls, config.tls_files, config.tls_from) = (None, Some(files), None);
+    (config.tls, config.tls_files, config.secret) = (None, Some(files), None);
 }
 
 fn open_redis(config: &mut Config, text: &str) -> Result<(), Unusable> {

@@ -15,7 +15,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use diskeyval_host::{CONTROL_SOCKET, connect};
-use diskeyval_mio::{ClientConfig, Part};
+use diskeyval_mio::{ClientConfig, MemberRole};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::{NamedTempFile, TempDir};
@@ -272,7 +272,7 @@ impl Platform {
     }
 
     /// Kills the oldest replica in a role.
-    pub(super) fn kill_one(&mut self, role: Part) -> Result<(), String> {
+    pub(super) fn kill_one(&mut self, role: MemberRole) -> Result<(), String> {
         let role = serde_json::to_value(role).map_err(failed)?;
         let has_role = |status: Value| {
             members(&status).any(|one| one["nodeId"] == status["nodeId"] && one["part"] == role)

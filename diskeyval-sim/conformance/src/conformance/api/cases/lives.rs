@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use diskeyval_core::host::{Notice, RecoverError, StartError};
 use diskeyval_core::storage::NoRecovery;
-use diskeyval_core::{Error, Fault, MemberChange, Part, Read, Refusal, Standing};
+use diskeyval_core::{Error, Fault, MemberChange, MemberRole, Read, Refusal, Standing};
 
 use super::super::AGES;
 use super::super::calls::Node;
@@ -89,7 +89,7 @@ pub(super) fn the_members_of_the_log(fixture: &Fixture<'_>) {
     let n1 = fixture.start(peer(options, "n3", 1));
     n1.wait_ready(AGES).expect("admitted");
     let parts = ["n1", "n2", "n3", "n4"].map(|name| part(&n1, name));
-    assert_eq!(parts, [Some(Part::Voter), Some(Part::Voter), None, Some(Part::Voter)]);
+    assert_eq!(parts, [Some(MemberRole::Voter), Some(MemberRole::Voter), None, Some(MemberRole::Voter)]);
     end_all(&[n1, nodes[1].clone(), n4]);
 }
 

@@ -4,7 +4,9 @@ use std::fs;
 use std::time::Duration;
 
 use diskeyval_core::host::Notice;
-use diskeyval_core::{Address, CloseReason, Error, Event, MemberChange, Obstacle, Part, Refusal, Standing};
+use diskeyval_core::{
+    Address, CloseReason, Error, Event, MemberChange, MemberRole, Obstacle, Refusal, Standing,
+};
 
 use super::super::AGES;
 use super::super::fixture::{
@@ -31,18 +33,18 @@ pub(super) fn one_joins_is_promoted_and_is_removed(fixture: &Fixture<'_>) {
     let address = n4.local_addr().to_string();
     for node in &nodes {
         until("all know where it is", || known(node, "n4").is_some_and(|n4| n4.address == address));
-        assert_eq!(part(node, "n4"), Some(Part::Learner));
+        assert_eq!(part(node, "n4"), Some(MemberRole::Learner));
     }
 
     let promoted = n4.promote(id("n4")).expect("promoted");
     assert!(promoted > added);
     n4.wait_ready(AGES).expect("no change is open");
     assert_eq!(standing(&n4), Standing::Member);
-    assert_eq!(part(&n4, "n4"), Some(Part::Voter));
+    assert_eq!(part(&n4, "n4"), Some(MemberRole::Voter));
     // A request that changes nothing is no error.
     assert!(nodes[0].promote(id("n4")).expect("it is one") > promoted);
     assert!(nodes[0].add_learner(member("n4")).expect("it is a member") > promoted);
-    assert_eq!(part(&nodes[0], "n4"), Some(Part::Voter));
+    assert_eq!(part(&nodes[0], "n4"), Some(MemberRole::Voter));
 
     let removed = nodes[2].remove(id("n4")).expect("removed");
     assert!(removed > promoted);
