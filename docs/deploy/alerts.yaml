@@ -81,9 +81,6 @@ groups:
         expr: |
           sum by (job, namespace) (increase(diskeyval_failovers_won_total[1h])) > 3.5
           or increase(diskeyval_quorum_lost_total[1h]) > 3.5
-          or sum by (job, namespace) (
-            increase(diskeyval_leaderships_won_total[1h]) and diskeyval_leaderships_won_total unless diskeyval_failovers_won_total
-          ) > 3
         labels: {severity: warning}
         annotations: {summary: "Leaders keep crashing, or a disk or the network is too slow for `electionTimeoutMs`."}
       - alert: DiskeyvalRequestsFail

@@ -110,16 +110,6 @@ tests:
       - expr: 'group by (alertname) (ALERTS{alertstate="firing", alertname="DiskeyvalLeaderChanges"})'
         eval_time: 55m
         exp_samples: [{labels: '{alertname="DiskeyvalLeaderChanges"}', value: 1}]
-  - name: a node of 0.1.6 counts every change of leader, until it is replaced
-    interval: 1m
-    input_series:
-      - {series: 'diskeyval_leaderships_won_total{job="shop", instance="a"}', values: 0+1x12 stale}
-    promql_expr_test:
-      - expr: 'group by (alertname) (ALERTS{alertstate="firing", alertname="DiskeyvalLeaderChanges"})'
-        eval_time: 10m
-        exp_samples: [{labels: '{alertname="DiskeyvalLeaderChanges"}', value: 1}]
-      - expr: 'group by (alertname) (ALERTS{alertstate="firing", alertname="DiskeyvalLeaderChanges"})'
-        eval_time: 15m
   - name: one refusal among a hundred writes is only a warning
     interval: 1m
     input_series:
