@@ -55,9 +55,11 @@ fn looks_like_option(word: &[u8]) -> bool {
 /// Returns `true` if the words of a value end with an option of the `SET` of Redis.
 fn ends_like_redis_set(words: &[&[u8]]) -> bool {
     match words {
-        [_, .., b"NX"] => true,
+        [_, .., b"NX" | b"KEEPTTL"] => true,
+        // By themselves, these are ordinary words.
+        [before @ .., b"GET" | b"XX"] => ends_like_redis_set(&before[before.len().saturating_sub(4)..]),
         [_, .., unit, time] => {
-            matches!(*unit, b"EX" | b"PX" | b"ex" | b"px")
+            matches!(*unit, b"EX" | b"PX" | b"EXAT" | b"PXAT" | b"ex" | b"px")
                 && !time.is_empty()
                 && time.iter().all(u8::is_ascii_digit)
         }

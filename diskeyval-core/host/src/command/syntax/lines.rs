@@ -4,12 +4,14 @@
 //! be empty. A carriage return at the end belongs to the line break, and a byte order mark at the beginning is ignored. After `quoted`,
 //! a key is a JSON string, as `state` prints it.
 
+use serde::de::IgnoredAny;
+
 use super::{
     Origin, check_options, ends_like_redis_set, is_blank, looks_like_option, options_of_redis, or_help,
     read_list, rows_for, unknown_option,
 };
 use crate::command::row::{Kind, Row};
-use crate::command::{Arguments, Mistake, text};
+use crate::command::{Arguments, LOCK_NEEDS_COMMAND, Mistake, text};
 
 pub(in crate::command) const QUOTED: &str =
     "the form of this command is `quoted COMMAND \"K\" ...`, with K in quotation marks as `state` shows it";
@@ -76,6 +78,9 @@ fn read(line: &[u8], origin: Origin) -> Result<Arguments, Mistake> {
         }
         check_options(&given)?;
         return if origin == Origin::User { check_text(&given, line).map(|()| given) } else { Ok(given) };
+    }
+    if name == b"lock" && !is_quoted {
+        return Err(rows[0].mistake(LOCK_NEEDS_COMMAND.to_owned()));
     }
     let spaces = if rows[0].has_bare_keys { "; in a line, a key with spaces needs `quoted`" } else { "" };
     Err(rows[0].mistake(if is_quoted { QUOTED.into() } else { rows[0].wrong_form() + spaces }))
@@ -169,8 +174,8 @@ fn check_text(given: &Arguments, line: &[u8]) -> Result<(), Mistake> {
                     row.name()
                 )));
             }
-            // The strings of a batch are in quotation marks.
-            Kind::Value if row.name() != "batch" => {
+            // Within a whole JSON document, such words are in quotation marks.
+            Kind::Value if row.name() != "batch" && serde_json::from_slice::<IgnoredAny>(value).is_err() => {
                 let words: Vec<&[u8]> = words(value).collect();
                 if let Some(option) = words.iter().find(|word| is_whole_option(word)) {
                     return Err(unknown_option(row, option));

@@ -160,6 +160,9 @@ fn what_can_be_meant_in_two_ways_is_refused() {
         &["set", "k", "v", "-t", "60"],
         &["set", "k", "v", "EX", "60"],
         &["set k v NX"],
+        &["set k v EX 60 GET"],
+        &["set", "k", "v", "KEEPTTL"],
+        &[r#"set k {"a":1} --ttl 60"#],
         &["set k v --data=other"],
         &["set k ls --help"],
         &["get", "--rawer"],
@@ -172,6 +175,9 @@ fn what_can_be_meant_in_two_ways_is_refused() {
         &["batch", r#"[{"delete":"\u005cxff"}]"#],
     ] {
         assert_eq!(sent(words), "wrong", "{words:?}");
+    }
+    for text in [r#"set k {"args":"run --verbose now"}"#, "set k Chapter XX", "set k use GET"] {
+        assert_eq!(sent(&[text]), text);
     }
     assert_eq!([&["set", "--help"][..], &["backup", "-h"]].map(sent), ["help set", "help backup"]);
     assert_eq!(sent(&["remove", "--", "--help"]), r#"["remove","--","--help"]"#);
