@@ -72,10 +72,7 @@ pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'
             Err(error) => Ok(text::one_line(&format!("refused: {error}"))),
         },
         Command::Help => Ok(super::list_in_one_line()),
-        Command::Shutdown => {
-            node.quit();
-            Ok(BYE.to_owned())
-        }
+        Command::Shutdown => node.quit().map(|()| BYE.to_owned()),
         Command::Slow => node.status().map(|status| json(&reports::slow(status.latencies()))),
         Command::Largest => node.view().map(|view| json(&reports::largest(&view))),
         Command::Health => {

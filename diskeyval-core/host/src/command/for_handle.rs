@@ -7,8 +7,9 @@ use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
 use diskeyval_proto::record::FlightRecording;
 use diskeyval_proto::{
-    Backup, BackupStream, Batch, BatchResult, Command as Write, Error, KeyRange, MemberChange, MemberStatus,
-    Metrics, NodeId, Outcome, Page, Peer, Position, Read, Scan, Status, Versioned, View, Watched,
+    Backup, BackupStream, Batch, BatchResult, Command as Write, Doubt, Error, KeyRange, MemberChange,
+    MemberStatus, Metrics, NodeId, Outcome, Page, Peer, Position, Read, Refusal, Scan, Status, Versioned,
+    View, Watched,
 };
 
 use super::operate::{Operate, caller_has_left, not_for_clients};
@@ -194,8 +195,10 @@ impl<N: AsRef<Handle>> Operate for N {
         shared.inbox.is_stopping() || shared.held_leases.are_recalled()
     }
 
-    fn quit(&self) {
+    fn quit(&self) -> Result<(), Error> {
         self.as_ref().release_and_stop();
-        wait(self.as_ref().wait_end());
+        // The request to stop stays, so the node ends if it runs again.
+        let unknown = |why: Refusal| Error::Unknown(Doubt::Deadline { why: why.to_string() });
+        wait(self.as_ref().wait_end_or_refusal()).map_err(unknown)
     }
 }

@@ -82,8 +82,8 @@ pub trait Operate {
     fn wait_ready(&self, timeout: Duration) -> Result<(), Error>;
     /// Returns whether the node was asked to stop.
     fn is_stopping(&self) -> bool;
-    /// Stops the node, and returns when everything is closed.
-    fn quit(&self);
+    /// Stops the node, and returns when everything is closed. Fails if the thread of the node is blocked.
+    fn quit(&self) -> Result<(), Error>;
 }
 
 pub(super) fn failed(error: Error) -> Response {

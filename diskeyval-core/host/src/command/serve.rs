@@ -70,8 +70,10 @@ pub(crate) fn answer_line(
         Err(Reply::None) => {}
         Err(Reply::Answer(answer)) => writeln!(output, "{answer}")?,
         Err(Reply::Quit) => {
-            node.quit();
-            writeln!(output, "{BYE}")?;
+            match node.quit() {
+                Ok(()) => writeln!(output, "{BYE}")?,
+                Err(error) => super::operate::failed(error).write_to(output)?,
+            }
             return Ok(ControlFlow::Break(()));
         }
         Err(Reply::End) => return Ok(ControlFlow::Break(())),

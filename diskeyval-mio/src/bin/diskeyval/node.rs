@@ -65,7 +65,8 @@ pub(crate) fn run(args: &NodeArgs) -> Result<(), Failure> {
     let fault = node.as_ref().and_then(Node::fault);
     let was_asked = node.as_ref().is_some_and(Node::is_stopping);
     if let Some(node) = node {
-        node.quit();
+        // If stderr blocks the node, the process ends without it.
+        let _ = node.quit();
         node.end();
     }
     session.wait_idle(LAST_ANSWER);

@@ -247,7 +247,7 @@ impl Operate for Observed<'_> {
         ready() -> bool;
         wait_ready(timeout: Duration) -> Result<(), Error>;
         is_stopping() -> bool;
-        quit() -> ();
+        quit() -> Result<(), Error>;
     }
 }
 

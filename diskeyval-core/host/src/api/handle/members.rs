@@ -101,13 +101,17 @@ impl Handle {
 
     /// Waits until everything is closed. Returns `false` instead if the thread of the node is blocked.
     pub async fn wait_end_unless_blocked(&self) -> bool {
+        self.wait_end_or_refusal().await.is_ok()
+    }
+
+    pub(crate) async fn wait_end_or_refusal(&self) -> Result<(), Refusal> {
         while self.within(END_PROBE_TIMEOUT, self.wait_end()).await.is_none() {
             let probe = self.with_timeout(END_PROBE_TIMEOUT).ask_driver(Request::View, |_| Some(Ok(())));
-            if let Err(Error::Refused(Refusal::Blocked { .. })) = probe.await {
-                return false;
+            if let Err(Error::Refused(why @ Refusal::Blocked { .. })) = probe.await {
+                return Err(why);
             }
         }
-        true
+        Ok(())
     }
 }
 
