@@ -36,7 +36,7 @@ pub use answer::answer;
 pub(super) use answer::wait_for_start;
 pub use arguments::{Arguments, Mistake};
 pub use call::Call;
-pub use deletion::{locate_copy, prefix_of_locks};
+pub use deletion::{locate_beginning, locate_copy, prefix_of_locks};
 pub use expiry::{COMMAND_GRACE, COMMAND_LOCK_TTL, LOCK_NEEDS_COMMAND, lock_busy_reply, lock_lost_reply};
 pub use for_callers::{CallerCommand, ImportFlags};
 pub(crate) use health::Verdict;

@@ -135,6 +135,53 @@ fn a_key_that_was_revoked_later_stays_absent_after_a_snapshot_and_a_restart() {
     assert_eq!(undone, json!({"restored": ["p/ada"], "writtenSince": ["p/eve"]}));
 }
 
+#[test]
+fn a_range_with_deletions_that_no_copy_has_is_refused() {
+    let dir = Scratch::new();
+    let mut node = durable(&dir, &[]);
+    let early = write(&mut node, &["set p/ada 1", "set p/eve 1"]);
+    let before = write(&mut node, &["delete p/ada"]);
+    let until = write(&mut node, &["delete --prefix p/"]);
+    let quiet = write(&mut node, &["set p/bob 1"]);
+    let late = write(&mut node, &["delete p/bob"]);
+    write(&mut node, &["snapshot"]);
+    node.quits();
+    let mut node = durable(&dir, &[]);
+    for range in [format!("{early} {until}"), format!("{before} {late}")] {
+        let refusal = node.ask(format!("undo p/ {range}"));
+        assert!(
+            refusal.starts_with("refused: ") && refusal.contains(&format!("{before} {until}`")),
+            "{refusal}"
+        );
+    }
+    assert_eq!(node.ask("count p/"), "count 0");
+    let restored = json!({"restored": ["p/eve"]});
+    assert_eq!(undo(&mut node, &format!("p/ {early} {late} --force --dry-run")), restored);
+    assert_eq!(undo(&mut node, &format!("p/ {before} {quiet}")), restored);
+}
+
+#[test]
+fn the_printed_line_works_from_the_copy_although_programs_delete_all_the_time() {
+    let dir = Scratch::new();
+    let mut node = durable(&dir, &["--history-bytes", "1Ki"]);
+    let ctl = |words: &[&str]| crate::common::run(["ctl", "--data", dir.path()].iter().chain(words));
+    std::thread::scope(|scope| {
+        let operator = scope.spawn(|| {
+            for _ in 0..5 {
+                assert!(ctl(&["set", "p/ada", &"a".repeat(2000)]).status.success());
+                let said = crate::common::text(&ctl(&["delete", "--prefix", "p/"]).stderr);
+                let (_, range) = said.trim_end().rsplit_once(" undo p/ ").expect(&said);
+                let undone = ctl(&[&format!("undo p/ {range}")]);
+                let answer = crate::common::text(&undone.stdout);
+                assert!(answer.contains(r#""fromCopy":true,"restored":["p/ada"]"#), "{undone:?}");
+            }
+        });
+        while !operator.is_finished() {
+            write(&mut node, &["set busy 1", "delete busy"]);
+        }
+    });
+}
+
 /// A node remembers 65,536 deletions.
 #[test]
 fn only_later_deletions_that_are_forgotten_need_force() {

@@ -10,7 +10,7 @@ use diskeyval_proto::{Error, Expect, KeyRange, Op, OpResult, Read, Refusal, Scan
 
 use super::history::replay;
 use super::retries::Steps;
-use super::safety_copy::{self, NewPage, Pair, Writer};
+use super::safety_copy::{self, NewPage, Pair, Reader, Writer};
 use super::{Awaited, Operate, caller_has_left, text};
 use crate::api::lock_queue::QUEUES;
 use crate::disk::deleted::SafetyCopies;
@@ -33,6 +33,15 @@ pub fn locate_copy(node: &dyn Operate, prefix: &[u8]) -> String {
         Ok((deleted, _)) => format!("ok {}", deleted.path().display()),
         Err(why) => format!("refused: {why}"),
     })
+}
+
+/// Answers with `ok REVISION`: where the latest deletion of a prefix with a copy has begun, if that is within these revisions.
+pub fn locate_beginning(node: &dyn Operate, prefix: &[u8], earliest: u64, until: u64) -> String {
+    let copy = node.status().ok().and_then(|status| {
+        Reader::all(node, &status)
+            .find(|copy| copy.prefix == prefix && (earliest..until).contains(&copy.after))
+    });
+    copy.map_or("absent".into(), |copy| format!("ok {}", copy.after))
 }
 
 fn without_copy(why: String) -> Error {

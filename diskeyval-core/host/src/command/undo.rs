@@ -19,6 +19,9 @@ use super::retries::Steps;
 use super::{Arguments, Awaited, Operate, Response, text};
 use crate::log::{self, info};
 
+/// How many deletions a refusal lists.
+const LISTED: usize = 3;
+
 /// What becomes of a key.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]

@@ -109,6 +109,11 @@ impl Deletions {
             && self.latest().nth(REMEMBERED - 1).is_none_or(|(oldest, _)| oldest <= since)
     }
 
+    /// Returns `true` if this node remembers a deletion after one revision, up to another.
+    pub(super) fn has_any(&self, after: u64, until: u64) -> bool {
+        self.latest().take_while(|(revision, _)| *revision > after).any(|(revision, _)| revision <= until)
+    }
+
     /// Returns for each key how many of its deletions after a revision this node remembers.
     pub(super) fn count_since(&self, keys: &[&[u8]], since: u64) -> Vec<usize> {
         let mut counts = BTreeMap::new();

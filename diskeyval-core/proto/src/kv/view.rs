@@ -169,6 +169,11 @@ impl View {
         self.deletions.is_complete_since(revision)
     }
 
+    /// Returns `true` if it is known that no entry after one revision, up to another, has deleted a key.
+    pub(crate) fn has_no_deletions(&self, after: u64, until: u64) -> bool {
+        self.deletions.is_complete_since(after) && !self.deletions.has_any(after, until)
+    }
+
     /// Returns for each key how often it is known to have been deleted after a revision. Old deletions are forgotten.
     pub(crate) fn count_deletions(&self, keys: &[&[u8]], since: u64) -> Vec<usize> {
         self.deletions.count_since(keys, since)

@@ -48,6 +48,9 @@ pub(crate) trait Target {
     /// Asks where a deletion would save the keys with a prefix.
     fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure>;
 
+    /// Asks after which of these revisions a deletion with a copy has begun.
+    fn locate_beginning(&mut self, prefix: &[u8], earliest: u64, until: u64) -> Option<String>;
+
     /// Starts a cluster from the bytes of a backup, and returns the answer.
     fn init_from(&mut self, backup: &mut dyn Read, file: &str) -> Result<String, Failure>;
 

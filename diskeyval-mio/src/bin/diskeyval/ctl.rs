@@ -257,6 +257,11 @@ impl Target for Connection<'_> {
         Ok(String::from_utf8_lossy(answer.trim_ascii_end()).into_owned())
     }
 
+    fn locate_beginning(&mut self, prefix: &[u8], earliest: u64, until: u64) -> Option<String> {
+        let line = format!("attached began {earliest} {until} {}", hex::encode(prefix));
+        String::from_utf8(self.exchange(line.as_bytes()).ok()?).ok()
+    }
+
     fn init_from(&mut self, backup: &mut dyn Read, file: &str) -> Result<String, Failure> {
         self.send_backup(backup, file)
     }

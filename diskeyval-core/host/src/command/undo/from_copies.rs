@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{StatusExt, ViewExt};
+use diskeyval_proto::internal::{SmallSort, StatusExt, ViewExt};
 use diskeyval_proto::{Error, Expect, View};
 
-use super::{Fate, Step, Undo, refused};
+use super::{Fate, LISTED, Step, Undo, refused};
 use crate::clock::since_1970;
 use crate::command::safety_copy::{Page, Reader};
 use crate::command::text;
@@ -63,7 +63,40 @@ impl Undo<'_> {
                  for overwritten keys `import --between`){restart}"
             )));
         }
+        self.require_whole_range(copies().filter(|copy| prefix.starts_with(&copy.prefix)))?;
         copies().try_for_each(|copy| self.restore_copy(copy, &mut seen, &oldest))
+    }
+
+    /// Refuses to go on if the range may have other deletions than those of these copies, since their keys would stay absent.
+    fn require_whole_range(&self, copies: impl Iterator<Item = Reader>) -> Result<(), Error> {
+        if self.is_forced {
+            return Ok(());
+        }
+        let mut saved: Vec<(u64, u64)> = copies
+            .filter(|copy| copy.after < self.until)
+            .filter_map(|mut copy| match copy.last_revision(u64::MAX)? {
+                // The revision of an open page is not known.
+                (end, true) => Some((copy.after, end.max(self.until))),
+                (end, false) => (end > self.after).then_some((copy.after, end)),
+            })
+            .collect();
+        saved.small_sort();
+        let (view, mut covered) = (self.node.view()?, self.after);
+        for (after, end) in saved.iter().copied().chain([(self.until, self.until)]) {
+            if covered < after && !view.has_no_deletions(covered, after) {
+                let prefix = text::quoted(&self.prefix);
+                let ways =
+                    saved.iter().take(LISTED).map(|(after, end)| format!("`undo {prefix} {after} {end}`, "));
+                return Err(refused(format!(
+                    "the history of this node is too short, and no safety copy has what was deleted after revision {covered}, so nothing \
+                     was changed: try {}or --force for all that the copies have, and take the other keys from a backup \
+                     (`diskeyval backup export`)",
+                    ways.collect::<String>()
+                )));
+            }
+            covered = covered.max(end);
+        }
+        Ok(())
     }
 
     /// Refuses to go on if a key may have been set and deleted again, and the node would not know.

@@ -6,14 +6,11 @@ use bytes::Bytes;
 use diskeyval_proto::internal::{Lifetime, ViewExt};
 use diskeyval_proto::{Cause, Error, KeyRange, Update, View};
 
-use super::{Undo, refused};
+use super::{LISTED, Undo, refused};
 use crate::clock::since_1970;
 use crate::command::history::replay;
 use crate::command::safety_copy::Reader;
 use crate::command::text;
-
-/// How many deletions a refusal lists.
-const LISTED: usize = 3;
 
 /// What one `delete --prefix` has taken.
 pub(super) struct Taken {

@@ -10,6 +10,7 @@
 //!   followed by that many bytes, then the answer to `backup`. `attached saved` lets the node count the backup.
 //! - `attached by NAME` names the caller for the log, in its own words.
 //! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix: `ok DIRECTORY`, or a refusal.
+//! - `attached began EARLIEST UNTIL HEX` answers `ok REVISION`, after which the deletion of this prefix has begun, or `absent`.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
 //! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`. `attached spared` answers
 //!   `ok COUNT` for the locks and leased keys that the last export has left out.
@@ -115,6 +116,13 @@ impl<'s> Caller<'s> {
         }
         if let Some(prefix) = command.strip_prefix(b"copy ").and_then(|digits| hex::decode(digits).ok()) {
             return self.send_line(&crate::command::locate_copy(&node, &prefix));
+        }
+        if let ["began", earliest, until, prefix] =
+            str::from_utf8(command).unwrap_or_default().splitn(4, ' ').collect::<Vec<_>>()[..]
+            && let (Ok(earliest), Ok(until), Ok(prefix)) =
+                (earliest.parse(), until.parse(), hex::decode(prefix))
+        {
+            return self.send_line(&crate::command::locate_beginning(&node, &prefix, earliest, until));
         }
         let mut words = str::from_utf8(command).unwrap_or_default().split_ascii_whitespace();
         if let Some(name @ ("init" | "init-from")) = words.next() {

@@ -73,6 +73,14 @@ impl Deletion {
         str::from_utf8(answer.trim_ascii_end()).ok()?.strip_prefix("count ")?.parse().ok()
     }
 
+    /// Programs may have deleted keys between our look at the revision and the node's. Those must not come back, and no copy has them.
+    fn exact_beginning(&self, target: &mut dyn Target, until: &[u8]) -> Option<String> {
+        self.copy.as_ref()?;
+        let (earliest, until) = (self.before.parse().ok()?, str::from_utf8(until).ok()?.parse().ok()?);
+        let answer = target.locate_beginning(&self.prefix, earliest, until)?;
+        answer.trim_end().strip_prefix("ok ").map(String::from)
+    }
+
     fn say_how_to_undo(self, target: &mut dyn Target, answer: &[u8], source: Source) {
         let now;
         let mut arguments = vec![&self.prefix[..], self.before.as_bytes()];
@@ -85,6 +93,10 @@ impl Deletion {
                 arguments.extend(now.as_ref().map(String::as_bytes));
             }
             _ => return,
+        }
+        let began = arguments.get(2).and_then(|until| self.exact_beginning(target, until));
+        if let Some(began) = &began {
+            arguments[1] = began.as_bytes();
         }
         let changes =
             changes.and_then(|call| serde_json::from_slice::<Value>(&target.request(&call).ok()?).ok());

@@ -3,7 +3,7 @@
 use std::io::Read;
 
 use diskeyval_host::command::{
-    Call, CallerCommand, Operate, Piece, Stream, answer_init, locate_copy, not_for_clients,
+    Call, CallerCommand, Operate, Piece, Stream, answer_init, locate_beginning, locate_copy, not_for_clients,
 };
 
 use super::{Answer, Target};
@@ -30,6 +30,10 @@ impl Target for InProcess<'_> {
 
     fn locate_copy(&mut self, prefix: &[u8]) -> Result<String, Failure> {
         Ok(locate_copy(self.node, prefix))
+    }
+
+    fn locate_beginning(&mut self, prefix: &[u8], earliest: u64, until: u64) -> Option<String> {
+        Some(locate_beginning(self.node, prefix, earliest, until))
     }
 
     fn init_from(&mut self, backup: &mut dyn Read, _: &str) -> Result<String, Failure> {
