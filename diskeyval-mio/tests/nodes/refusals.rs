@@ -209,14 +209,6 @@ fn a_switch_that_is_off_in_vain_is_refused_if_it_can_lose_data() {
 }
 
 #[test]
-fn an_empty_prefix_in_a_program_is_refused() {
-    let config = |access| Config::new("n1").expect("a name").allow(access);
-    let all = diskeyval_mio::ClientAccess::to_read("web").expect("a name");
-    assert!(error_of_programs(config(all.clone().prefix(""))).to_string().contains("would allow all keys"));
-    assert!(config(all.clone()).validate().is_ok() && config(all.prefix("app/")).validate().is_ok());
-}
-
-#[test]
 fn an_empty_prefix_is_refused() {
     let dir = Scratch::new();
     for (rule, name) in [

@@ -614,7 +614,7 @@ impl fmt::Display for ConfigError {
             ConfigError::BadDirectory { why } => f.write_str(why),
             ConfigError::EmptyPrefix { name } => write!(
                 f,
-                "the prefix in `{name}=` is empty, which would allow all keys: is a variable not set? To allow all keys, give `{name}`, without a prefix"
+                "the prefix in `{name}=` is empty, which would allow all keys: is a variable not set? To allow all keys, give `{name}`"
             ),
             ConfigError::NoTls12 => {
                 f.write_str("this program has no TLS 1.2: build it with the feature `tls12` of diskeyval, or remove the option `tls12`")

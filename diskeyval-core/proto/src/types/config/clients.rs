@@ -15,7 +15,7 @@ use crate::types::{ConfigError, NodeId};
 
 /// What a client may do at a node. Without such an entry, it may do nothing.
 ///
-/// The text form is `NAME` or `NAME=PREFIX`. An empty prefix is always refused, since an unset variable leaves one.
+/// The text form is `NAME` or `NAME=PREFIX`. An empty prefix is refused there and in JSON, since an unset variable leaves one.
 ///
 /// ```
 /// # use diskeyval_proto as diskeyval_core;
@@ -39,9 +39,6 @@ pub struct ClientAccess {
     /// The client changes nothing. Default: false.
     #[serde(default, skip_serializing_if = "is_false")]
     pub read_only: bool,
-    /// The last call of [`prefix`](ClientAccess::prefix) had an empty one.
-    #[serde(skip)]
-    pub(super) has_empty_prefix: bool,
 }
 
 impl ClientAccess {
@@ -50,12 +47,7 @@ impl ClientAccess {
     /// # Errors
     /// [`ConfigError::BadClientName`] if no client can have this name.
     pub fn to_write(name: &str) -> Result<ClientAccess, ConfigError> {
-        let access = ClientAccess {
-            name: name.to_string(),
-            prefix: String::new(),
-            read_only: false,
-            has_empty_prefix: false,
-        };
+        let access = ClientAccess { name: name.to_string(), prefix: String::new(), read_only: false };
         access.check().map(|()| access)
     }
 
@@ -67,16 +59,13 @@ impl ClientAccess {
         Ok(ClientAccess { read_only: true, ..ClientAccess::to_write(name)? })
     }
 
-    /// Allows only keys that begin with this. A node refuses to start with an empty prefix: to allow all keys, leave this call out.
+    /// Allows only keys that begin with this.
     #[must_use]
     pub fn prefix(self, prefix: &str) -> ClientAccess {
-        ClientAccess { prefix: prefix.to_string(), has_empty_prefix: prefix.is_empty(), ..self }
+        ClientAccess { prefix: prefix.to_string(), ..self }
     }
 
     pub(super) fn check(&self) -> Result<(), ConfigError> {
-        if self.has_empty_prefix && self.prefix.is_empty() {
-            return Err(ConfigError::EmptyPrefix { name: self.name.clone() });
-        }
         if self.name == "*" { Ok(()) } else { check_name(&self.name) }
     }
 
@@ -91,8 +80,12 @@ impl FromStr for ClientAccess {
 
     fn from_str(given: &str) -> Result<ClientAccess, ConfigError> {
         let Some((name, prefix)) = given.split_once('=') else { return ClientAccess::to_write(given) };
-        let access = ClientAccess::to_write(name)?.prefix(prefix);
-        access.check().map(|()| access)
+        let access = ClientAccess::to_write(name)?;
+        if prefix.is_empty() {
+            Err(ConfigError::EmptyPrefix { name: access.name })
+        } else {
+            Ok(access.prefix(prefix))
+        }
     }
 }
 
