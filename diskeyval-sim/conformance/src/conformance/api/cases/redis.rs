@@ -127,8 +127,8 @@ pub(super) fn passwords(fixture: &Fixture<'_>) {
     config.redis = Redis::listen("0.0.0.0", 0).ok();
     let refusal = fixture.refusal(config.clone());
     assert!(matches!(refusal, StartError::Config(ConfigError::OpenRedis { .. })), "{refusal:?}");
-    config.redis = config.redis.map(|redis| redis.password("secret"));
-    assert!(!format!("{config:?}").contains("secret"));
+    config.redis = config.redis.map(|redis| redis.password("open-sesame"));
+    assert!(!format!("{config:?}").contains("sesame"));
     let node = fixture.alone(config);
     let mut client = Client::of(&node);
     client.ask("GET k", "-NOAUTH Authentication required.\r\n");
@@ -137,7 +137,7 @@ pub(super) fn passwords(fixture: &Fixture<'_>) {
     client.ask("*1\r\n$100000", "-ERR Protocol error: unauthenticated bulk length\r\n");
     assert_eq!(client.rest(), "");
     let mut client = Client::of(&node);
-    client.ask("AUTH secret", "+OK\r\n");
+    client.ask("AUTH open-sesame", "+OK\r\n");
     client.ask("SET k v", "+OK\r\n");
     // A page in a browser can make it send this.
     let mut browser = Client::of(&node);
