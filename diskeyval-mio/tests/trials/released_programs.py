@@ -45,7 +45,9 @@ CRATES = {
 }
 
 # The examples that run, with their arguments, and those whose tests run. The others are benchmarks, searches or services: they only compile.
-RUN = {name: [] for name in ("three_nodes", "events", "lock", "own_mio_loop", "three_async_nodes", "tokio_host", "tokio_adapter")}
+RUN: dict[str, list[str]] = {
+    name: [] for name in ("three_nodes", "events", "lock", "own_mio_loop", "three_async_nodes", "tokio_host", "tokio_adapter")
+}
 RUN["engines"] = ["--batch", "16", "--rounds", "1"]
 TESTED = {"run_once", "scheduler"}
 
@@ -74,7 +76,7 @@ class Build:
     def compile(self, source: Path, *options: str) -> Path:
         program = self.tree / "program"
         crate = self.tree / source.relative_to(self.tree).parts[0]
-        rustc = ["rustc", *self.options, "--cap-lints=allow", "--crate-name=program", *options, source, "-o", program]
+        rustc = ["rustc", *self.options, "--cap-lints=allow", "--crate-name=program", *options, str(source), "-o", str(program)]
         subprocess.run(rustc, check=True, env={**os.environ, "CARGO_MANIFEST_DIR": str(crate)})
         return program
 
