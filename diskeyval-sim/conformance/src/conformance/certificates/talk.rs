@@ -5,6 +5,9 @@
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
+/// The oldest version of the protocol that a node speaks.
+const VERSION: u16 = 6;
+
 /// The hello of one side of a connection.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Hello {
@@ -35,7 +38,7 @@ impl Hello {
         members.sort_unstable();
         let listed: Vec<u8> = members.iter().flat_map(|id| [id.as_bytes(), &[0]].concat()).collect();
         Hello {
-            versions: (1, 1),
+            versions: (VERSION, VERSION),
             cluster_name: "diskeyval".into(),
             cluster: None,
             node: node.into(),
@@ -67,7 +70,7 @@ impl Word {
     pub(super) fn to_frame(&self) -> Vec<u8> {
         let body = match self {
             Word::Hello(hello) => postcard::to_allocvec(&(0_u32, hello)),
-            Word::Welcome(hello) => postcard::to_allocvec(&(1_u32, 1_u16, hello)),
+            Word::Welcome(hello) => postcard::to_allocvec(&(1_u32, VERSION, hello)),
             Word::Confirm => postcard::to_allocvec(&2_u32),
             Word::Goodbye(reason) => postcard::to_allocvec(&(3_u32, reason)),
             Word::Other => postcard::to_allocvec(&4_u32),
