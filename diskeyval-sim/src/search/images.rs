@@ -1,7 +1,7 @@
 //! Enumerates crashes: every state in which a crash of the machine may leave a node's directory, and what the
 //! node recovers from it.
 //!
-//! One run is recorded ([`record`]), operation by operation. For each operation, every possible result of a
+//! One run is recorded (`record`), operation by operation. For each operation, every possible result of a
 //! crash is enumerated as a directory, called an *image*. A fresh node is opened on each image. It must find
 //! what was durable, or something that was being written. It must not report damage or halt, and must find
 //! the same when it is opened again. For a sample of images, the opening itself is interrupted in the same
