@@ -86,7 +86,7 @@ fn invalid_arguments_are_refused_with_a_remedy() {
         ("run --nodes many", "use 1 to 7"),
         ("run --time 0s", "at most a day"),
         ("run --time 90000s", "at most a day"),
-        ("run --time 3", "say 2s, 1.5s, 300ms or 20us"),
+        ("run --time 3", "say 2s, 1.5s, 300ms, 20us, 5m or 1h"),
         ("run --faults crahs", "power-cut, vanish"),
         ("run --faults crash,,wipe", "power-cut, vanish"),
         ("hunt --seeds 5..5", "the second number must be larger"),
