@@ -131,7 +131,7 @@ fn an_invalid_schedule_is_refused_with_a_remedy() {
         ("torn", "$\nnodes 3\nat 1s crash n1", "line 3: `crash n1` is nothing that can be done"),
         ("fault", "$\nat 1s crahs n1 n2 group 0 for 1s strength 0", "line 2: there is no fault \"crahs\""),
         ("verb", "$\nat 1s client 1 asks n1 got k0 within 2s", "line 2: nobody can ask \"got\": say get, "),
-        ("span", "$\nhostile 3", "say 2s, 1.5s, 300ms or 20us"),
+        ("span", "$\nhostile 3", "say 2s, 1.5s, 300ms, 20us, 5m or 1h"),
         ("negative", "$\ntorn -1", "is no number that fits here"),
         ("rest", "$\nrest well", "say fine, dead"),
         ("none", "$\nnodes 0", "take 1 to 7"),
