@@ -12,7 +12,6 @@ const DIFFERENCES: &[(&str, &[&[&str]])] = &[
         &[&["CONFIG", "SET", "notify-keyspace-events", ""], &["SET", "k", "v"]],
     ),
     ("A date in the past deletes the key.", &[&["SET", "k", "v", "EXAT", "1"], &["GET", "k"]]),
-    ("Listing keys inside `MULTI` is not isolated.", &[]),
     ("`WATCH` of an absent key can abort needlessly.", &[]),
     ("Each node has its own clock.", &[]),
     (
