@@ -7,7 +7,7 @@ FROM $RUST_IMAGE AS build
 WORKDIR /source
 COPY . .
 # Unlike ring, AWS-LC has a post-quantum key exchange.
-RUN cargo install --locked --path diskeyval-mio --features cli,aws-lc-rs --root /installed
+RUN cargo install --locked --path diskeyval-mio/cli --features aws-lc-rs --root /installed
 
 FROM $BASE_IMAGE
 COPY --from=build /installed/bin/diskeyval /usr/bin/

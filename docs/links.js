@@ -1,4 +1,4 @@
-// mdbook renames links to `.md` files to `.html`, also those to files outside the manual, which keep their names.
-for (const link of document.querySelectorAll('main a[href^="../../"]')) {
+// mdbook renames links to `.md` files to `.html`, also those to files outside the book, which keep their names.
+for (const link of document.querySelectorAll('main a[href^="../"]')) {
     link.setAttribute("href", link.getAttribute("href").replace(/\.html(?=#|$)/, ".md"));
 }

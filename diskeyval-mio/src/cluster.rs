@@ -64,7 +64,7 @@ impl Cluster {
     /// # Errors
     /// [`Refusal::NoQuorum`](crate::Refusal::NoQuorum) if no node leads in time.
     pub fn leader(&self, timeout: Duration) -> Result<&Node, Error> {
-        wait(leader_among(&self.nodes, |node| &node.handle, timeout))
+        wait(leader_among(&self.nodes, Node::as_ref, timeout))
     }
 
     /// Stops all nodes.

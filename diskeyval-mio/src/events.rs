@@ -1,34 +1,29 @@
 //! The events of a node.
 
-use std::future::poll_fn;
 use std::time::Duration;
 
-use diskeyval_host::{Blocking, Notice, Subscription, wait, within};
+use diskeyval_core::host::{Notice, store, wait};
 
-/// The events of a node since the subscription, in order ([`Node::events`](crate::Node::events)). This iterator blocks
-/// until the next event, and ends when the node has stopped.
-///
-/// Up to 16,384 events, or 64 MiB of keys and values, wait for a slow reader. Further ones are dropped, and one
-/// [`Notice::Lagged`] with their number takes their place.
+/// The events of a node since the subscription, in order. This iterator blocks until the next event.
+/// [Details](store::Events)
 #[doc(alias = "Subscription")]
 #[doc(alias = "Watcher")]
 #[must_use = "dropping this ends the subscription"]
 #[derive(Debug)]
-pub struct Events(pub(crate) Subscription);
+pub struct Events(pub(crate) store::Events);
 
 impl Events {
-    /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was none in time, or if
-    /// the node has stopped ([`is_over`](Events::is_over)).
+    /// Waits for the next event, for `span` at most, and returns it. [Details](store::Events::next_timeout)
     pub fn next_timeout(&mut self, span: Duration) -> Option<Notice> {
-        wait(within(&Blocking, span, poll_fn(|context| self.0.poll(context))))?
+        wait(self.0.next_timeout(span))
     }
 
-    /// Returns the next event if one is waiting. Does not wait.
+    /// Returns the next event if one is waiting. [Details](store::Events::try_next)
     pub fn try_next(&mut self) -> Option<Notice> {
         self.0.try_next()
     }
 
-    /// Returns `true` if the node has stopped and all its events were read.
+    /// Returns `true` if the node has stopped and all its events were read. [Details](store::Events::is_over)
     pub fn is_over(&self) -> bool {
         self.0.is_over()
     }
@@ -38,6 +33,6 @@ impl Iterator for Events {
     type Item = Notice;
 
     fn next(&mut self) -> Option<Notice> {
-        wait(poll_fn(|context| self.0.poll(context)))
+        wait(self.0.next())
     }
 }

@@ -1,68 +1,46 @@
-//! Leases and locks that this process holds.
+//! Leases, locks and elections.
 
 use std::time::Duration;
 
-use diskeyval_core::{Error, Expiry, LeaseId, Op, host};
-use diskeyval_host::{Fence, Transaction, wait};
+use diskeyval_core::host::{self, Transaction, wait};
+use diskeyval_core::{Error, Expiry, LeaseId, Op};
+use diskeyval_host::Fence;
 
-use crate::store::{KeepsClient, Store};
-
-/// A lease: keys that are set with it ([`Node::set_with`](crate::Node::set_with)) are deleted when it ends.
-///
-/// The node renews it at least every third of its time to live. It ends when it is dropped or [revoked](Lease::revoke), when the node
-/// stops, or when the node could not reach the cluster in time: then it [is lost](Lease::is_lost), and stays lost.
-///
-/// Dropping a lease in an outage is fine: it ends as soon as there is contact again.
-///
-/// A lease keeps its client running, but not its node.
+/// A lease: keys that are set with it are deleted when it ends. [Details](host::Lease)
 #[must_use = "the lease ends when it is dropped"]
 #[derive(Debug)]
-pub struct Lease {
-    lease: host::Lease,
-    /// This is dropped after the lease.
-    _keeps: KeepsClient,
-}
+pub struct Lease(pub(crate) host::Lease);
 
 impl Lease {
-    pub(crate) fn new<K>(lease: host::Lease, store: &Store<K>) -> Lease {
-        Lease { lease, _keeps: store.keep_client() }
-    }
-
-    /// Returns the id of the lease. Any node can set keys with it.
+    /// Returns the id of the lease. [Details](host::Lease::id)
     pub fn id(&self) -> LeaseId {
-        self.lease.id()
+        self.0.id()
     }
 
-    /// Returns how long the lease is valid at least, if it is not renewed any more. Does not wait.
-    ///
-    /// That is a promise: after this call, [`end`](Store::end) and [`end_on_signals`](Store::end_on_signals) treat the lease as a lock. It
-    /// is lost then, but its keys stay until the program drops it. [`is_lost`](Lease::is_lost) promises nothing.
+    /// Returns how long the lease is valid at least. After this call, `end` treats it as a lock.
+    /// [Details](host::Lease::remaining)
     pub fn remaining(&self) -> Duration {
-        self.lease.remaining()
+        self.0.remaining()
     }
 
-    /// Returns `true` if the lease may have ended. Then its keys may be gone, and other processes may have them. Does not wait.
+    /// Returns `true` if the lease may have ended. [Details](host::Lease::is_lost)
     pub fn is_lost(&self) -> bool {
-        self.lease.is_lost()
+        self.0.is_lost()
     }
 
-    /// Waits until the lease is lost, for `span` at most. Returns whether it is.
+    /// Waits until the lease is lost, for `span` at most. [Details](host::Lease::wait_lost)
     pub fn wait_lost(&self, span: Duration) -> bool {
-        wait(self.lease.wait_lost(span))
+        wait(self.0.wait_lost(span))
     }
 
-    /// Waits until the lease is lost.
+    /// Waits until the lease is lost. [Details](host::Lease::lost)
     pub fn lost(&self) {
-        wait(self.lease.lost());
+        wait(self.0.lost());
     }
 
-    /// Ends the lease, and returns when its keys are deleted.
-    ///
-    /// # Errors
-    /// - [`Refusal::LeaseEnded`](crate::Refusal::LeaseEnded): the lease was lost before, and its keys were deleted then.
-    /// - As [`Node::set`](crate::Node::set). The lease then ends as soon as there is contact again.
+    /// Ends the lease, and returns when its keys are deleted. [Details](host::Lease::revoke)
     pub fn revoke(self) -> Result<(), Error> {
-        wait(self.lease.revoke())
+        wait(self.0.revoke())
     }
 }
 
@@ -72,11 +50,8 @@ impl From<&Lease> for Expiry {
     }
 }
 
-/// A lock that this process holds ([`Node::lock`](crate::Node::lock)). It is released when it is dropped.
-///
-/// **A process can lose its lock**, for example because it slept for longer than the time to live, or because somebody has
-/// deleted or overwritten its key below `lock/`. Its lease is lost with it. Pass the
-/// [`token`](Lock::token) along with everything that the lock protects, and refuse lower tokens there.
+/// A lock that this process holds, until it is dropped. **A process can lose its lock.**
+/// [Details](host::Lock)
 #[doc(alias = "Mutex")]
 #[must_use = "the lock is released when it is dropped"]
 #[derive(Debug)]
@@ -87,70 +62,67 @@ pub struct Lock {
 }
 
 impl Lock {
-    pub(crate) fn new<K>(taken: host::Lock, store: &Store<K>) -> Lock {
+    /// Takes the lock apart, so that [`lease`](Lock::lease) can return a lease that blocks.
+    pub(crate) fn new(taken: host::Lock) -> Lock {
         let fence = Fence::from(&taken);
         let (lease, token) = taken.into_parts();
-        Lock { lease: Lease::new(lease, store), token, fence }
+        Lock { lease: Lease(lease), token, fence }
     }
 
-    /// Returns the fencing token. Each later holder of the lock has a higher one.
+    /// Returns the fencing token. Each later holder has a higher one. [Details](host::Lock::token)
     pub fn token(&self) -> u64 {
         self.token
     }
 
-    /// Returns the operation that lets a batch apply only while this process holds the lock. Put it first.
-    ///
-    /// The cluster checks it with the write, so a former holder cannot change the store, however long it was paused.
-    ///
-    /// ```no_run
-    /// # use diskeyval_mio::{Error, Lock, Node, Op};
-    /// # fn example(node: &Node, lock: Lock) -> Result<(), Error> {
-    /// if !node.batch([lock.check(), Op::set("report", "done")])?.applied {
-    ///     println!("the lock is lost, and nothing was written");
-    /// }
-    /// # Ok(())
-    /// # }
-    /// ```
+    /// Returns the operation that lets a batch apply only while this process holds the lock.
+    /// [Details](host::Lock::check)
     #[must_use = "only a batch checks it"]
     #[doc(alias = "IsOwner")]
     pub fn check(&self) -> Op {
         self.fence.check()
     }
 
-    /// Lets a transaction commit only while this process holds the lock.
-    ///
-    /// # Errors
-    /// [`Refusal::LeaseEnded`](crate::Refusal::LeaseEnded) if the lock is lost, or as [`Transaction::get`]. Pass it on with `?`.
+    /// Lets a transaction commit only while this process holds the lock. [Details](host::Lock::check_in)
     pub fn check_in(&self, transaction: &mut Transaction) -> Result<(), Error> {
         self.fence.check_in(transaction)
     }
 
-    /// Returns the lease of the lock. Keys that are set with it are deleted when the lock is released or lost.
+    /// Returns the lease of the lock. [Details](host::Lock::lease)
     pub fn lease(&self) -> &Lease {
         &self.lease
     }
 
-    /// Returns `true` if another process may hold the lock. Does not wait.
+    /// Returns `true` if another process may hold the lock. [Details](host::Lock::is_lost)
     pub fn is_lost(&self) -> bool {
         self.lease.is_lost()
     }
 
-    /// Waits until the lock is lost, for `span` at most. Returns whether it is.
+    /// Waits until the lock is lost, for `span` at most. [Details](host::Lock::wait_lost)
     pub fn wait_lost(&self, span: Duration) -> bool {
         self.lease.wait_lost(span)
     }
 
-    /// Waits until the lock is lost.
+    /// Waits until the lock is lost. [Details](host::Lock::lost)
     pub fn lost(&self) {
         self.lease.lost();
     }
 
-    /// Releases the lock, and returns when the next process can have it.
-    ///
-    /// # Errors
-    /// As [`Lease::revoke`]. After [`Refusal::LeaseEnded`](crate::Refusal::LeaseEnded), another process may have held the lock
-    /// while this one relied on it.
+    /// Releases the lock, and returns when the next process can have it. [Details](host::Lock::unlock)
     pub fn unlock(self) -> Result<(), Error> {
         self.lease.revoke()
+    }
+}
+
+/// The elections in which this process takes part. This iterator blocks until the process is elected.
+/// [Details](host::Campaign)
+#[derive(Debug)]
+#[must_use = "a process is only elected while it is asked for"]
+pub struct Campaign(pub(crate) host::Campaign);
+
+impl Iterator for Campaign {
+    type Item = Result<Lock, Error>;
+
+    fn next(&mut self) -> Option<Result<Lock, Error>> {
+        Some(wait(self.0.next())?.map(Lock::new))
     }
 }

@@ -13,8 +13,9 @@
 //! }
 //! ```
 //!
-//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this program on a laptop.
-//! [A program with a lock and a clean stop](#diskeyval-mio) follows this overview, of which most programs need only the first four rows.
+//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this program on a
+//! laptop. [A program with a lock and a clean stop](#diskeyval-mio) follows this overview, of which most
+//! programs need only the first four rows.
 //!
 //! | Task | Items |
 //! |---|---|
@@ -45,22 +46,17 @@
 #![doc = include_str!("../README.md")]
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![forbid(unsafe_code)]
+#![cfg_attr(not(feature = "redis"), allow(dead_code, reason = "only the Redis port has a poll to watch"))]
 
 // The reference lists methods in the order of these modules.
 mod start;
 
-mod client;
 mod store;
-
-mod signals;
-
-mod node;
 
 #[cfg(feature = "dev-certs")]
 mod cluster;
 mod driver;
 mod events;
-mod holder;
 mod lease;
 mod loan;
 mod mirror;
@@ -68,6 +64,7 @@ mod net;
 mod notifier;
 mod own_loop;
 mod pending;
+mod signals;
 mod sync;
 mod threads;
 mod typed;
@@ -94,14 +91,13 @@ pub use diskeyval_host::{
 #[cfg(feature = "dev-certs")]
 pub use diskeyval_host::{ClusterError, certs};
 pub use events::Events;
-pub use holder::HolderWatcher;
-pub use lease::{Lease, Lock};
-pub use mirror::Mirror;
+pub use lease::{Campaign, Lease, Lock};
+pub use mirror::{HolderWatcher, Mirror};
 pub use notifier::SubscriptionId;
 pub use own_loop::Driver;
 pub use pending::Pending;
 pub use signals::SignalGuard;
-pub use store::{AnyStore, Campaign, Client, Node, Store, kind};
+pub use store::{AnyStore, Client, Node, Store, kind};
 pub use typed::Typed;
 pub use watcher::Watcher;
 
@@ -113,8 +109,9 @@ mod readme {}
 /// Compiles and runs the examples of the manual.
 #[cfg(all(doctest, feature = "dev-certs", feature = "ring"))]
 #[doc = include_str!("../../docs/src/api.md")]
-#[doc = include_str!("../../docs/src/getting-started.md")]
-#[doc = include_str!("../../docs/src/coming-from.md")]
+#[doc = include_str!("../../docs/src/recipes-ranges.md")]
+#[doc = include_str!("../../docs/src/service.md")]
+#[doc = include_str!("../../docs/src/configuration.md")]
 #[doc = include_str!("../../docs/src/locks.md")]
 #[doc = include_str!("../../docs/src/clients.md")]
 #[doc = include_str!("../../docs/src/membership.md")]

@@ -15,12 +15,13 @@ use crate::sync::lock;
 
 /// The pending answer to a request that was sent, for example by [`Node::submit`](crate::Node::submit).
 ///
-/// Block for it with [`wait`](Pending::wait), check for it with [`try_take`](Pending::try_take), pass it to a callback
-/// with [`on_complete`](Pending::on_complete), or `.await` it on any executor. Dropping a `Pending` does not withdraw
-/// the request. A write then counts as [`Error::Unknown`], so it never takes effect after a later one was acknowledged.
+/// Block for it with [`wait`](Pending::wait), check for it with [`try_take`](Pending::try_take), pass it to a
+/// callback with [`on_complete`](Pending::on_complete), or `.await` it on any executor. Dropping a `Pending`
+/// does not withdraw the request. A write then counts as [`Error::Unknown`], so it never takes effect after a
+/// later one was acknowledged.
 ///
-/// The answer always arrives: within the time limit of the request, or when the node stops. It is returned once. After
-/// that, `wait`, `on_complete` and `.await` panic.
+/// The answer always arrives: within the time limit of the request, or when the node stops. It is returned
+/// once. After that, `wait`, `on_complete` and `.await` panic.
 #[doc(alias = "future")]
 #[doc(alias = "promise")]
 #[must_use = "the request has been made; dropping this only means not to learn what became of it"]
@@ -42,8 +43,8 @@ impl<T> Pending<T> {
         wait(self.answer)
     }
 
-    /// Blocks for the answer, for `span` at most. Returns `None` if it has not arrived; you can then wait again. If the
-    /// answer was returned before, this waits for all of `span`.
+    /// Blocks for the answer, for `span` at most. Returns `None` if it has not arrived; you can then wait
+    /// again. If the answer was returned before, this waits for all of `span`.
     pub fn wait_timeout(&mut self, span: Duration) -> Option<Result<T, Error>> {
         wait(within(&Blocking, span, poll_fn(|context| self.answer.poll_answer(context))))
     }
@@ -55,9 +56,9 @@ impl<T> Pending<T> {
 
     /// Passes the answer to `f` when it arrives.
     ///
-    /// `f` runs on the thread of the node that also runs the callbacks of [`Node::on`](crate::Node::on). It may call
-    /// the node and block, but delays the callbacks after it. The number of callbacks that wait there is not limited.
-    /// If the node has stopped, `f` runs at once on the calling thread.
+    /// `f` runs on the thread of the node that also runs the callbacks of [`Node::on`](crate::Node::on). It
+    /// may call the node and block, but delays the callbacks after it. The number of callbacks that wait
+    /// there is not limited. If the node has stopped, `f` runs at once on the calling thread.
     pub fn on_complete(self, f: impl FnOnce(Result<T, Error>) + Send + 'static)
     where
         T: Send + 'static,
@@ -65,14 +66,15 @@ impl<T> Pending<T> {
         self.call_back(f, false);
     }
 
-    /// Passes the answer to `f` on the [thread](crate::Node#threads) that runs the node. That saves up to two switches between threads for
-    /// each request.
+    /// Passes the answer to `f` on the [thread](crate::Node#threads) that runs the node. That saves up to two
+    /// switches between threads for each request.
     ///
-    /// **`f` must be short, and must not block**: meanwhile the node sends no heartbeat and answers nothing. `f` may send further
-    /// requests by the calls that return a `Pending`, and read keys and views of the same node with [`Read::Local`](crate::Read::Local).
-    /// A call that would wait for a node panics instead; a panic is logged, and harms
-    /// nothing else. `f` can run before the callbacks of [`Node::on`](crate::Node::on) have seen the change of its write. If the
-    /// answer has arrived already, this does the same as [`on_complete`](Pending::on_complete).
+    /// **`f` must be short, and must not block**: meanwhile the node sends no heartbeat and answers nothing.
+    /// `f` may send further requests by the calls that return a `Pending`, and read keys and views of the
+    /// same node with [`Read::Local`](crate::Read::Local). A call that would wait for a node panics instead;
+    /// a panic is logged, and harms nothing else. `f` can run before the callbacks of
+    /// [`Node::on`](crate::Node::on) have seen the change of its write. If the answer has arrived already,
+    /// this does the same as [`on_complete`](Pending::on_complete).
     ///
     /// ```
     /// # fn example(node: &diskeyval_mio::Node) {
@@ -107,8 +109,8 @@ impl<T> Pending<T> {
     }
 }
 
-/// A function that waits for an answer. The node only wakes it: the thread that runs the function also takes the answer, which
-/// leaves less to do for the node's thread.
+/// A function that waits for an answer. The node only wakes it: the thread that runs the function also takes
+/// the answer, which leaves less to do for the node's thread.
 struct Call<T, F> {
     state: Mutex<Option<(Answer<T>, F)>>,
     hub: Arc<Hub>,
@@ -175,15 +177,15 @@ mod tests {
         pair_on(&Arc::new(Hub::default()))
     }
 
-    fn keep(promise: Promise, answer: u64) {
-        promise.keep(Ok(Answer::Snapshot(Ok(answer))));
+    fn send(promise: Promise, answer: u64) {
+        promise.answer(Ok(Answer::Snapshot(Ok(answer))));
     }
 
     #[test]
     fn an_answer_reaches_a_thread_that_waits_for_it() {
         let (promise, pending) = pair();
         let waiting = thread::spawn(move || pending.wait());
-        keep(promise, 7);
+        send(promise, 7);
         assert_eq!(waiting.join().expect("no panic"), Ok(7));
     }
 
@@ -191,7 +193,7 @@ mod tests {
     fn who_waits_for_some_time_only_may_wait_again() {
         let (promise, mut pending) = pair();
         assert_eq!(pending.wait_timeout(Duration::from_millis(1)), None);
-        keep(promise, 7);
+        send(promise, 7);
         assert_eq!(pending.wait_timeout(Duration::MAX), Some(Ok(7)));
         assert_eq!(pending.wait_timeout(Duration::from_millis(1)), None, "it is given out once");
     }
@@ -206,11 +208,11 @@ mod tests {
             let sender = sender.clone();
             let call = move |answer| sender.send(answer).expect("still received");
             if is_first {
-                keep(promise, 1);
+                send(promise, 1);
                 pending.on_complete(call);
             } else {
                 pending.on_complete(call);
-                keep(promise, 1);
+                send(promise, 1);
             }
             assert_eq!(receiver.try_recv(), Ok(Ok(1)));
         }
@@ -224,7 +226,7 @@ mod tests {
             sender.send((answer, thread::current().id())).expect("still received");
             sender.send((other.wait(), thread::current().id())).expect("still received");
         });
-        keep(promise, 1);
+        send(promise, 1);
         assert!(receiver.iter().eq([(Ok(1), thread::current().id())]));
     }
 
@@ -234,7 +236,7 @@ mod tests {
         for round in 0..2_000 {
             let (promise, mut pending) = pair();
             let waiting = thread::spawn(move || pending.wait_timeout(Duration::from_secs(60)));
-            keep(promise, round);
+            send(promise, round);
             assert_eq!(waiting.join().expect("no panic"), Some(Ok(round)));
         }
     }

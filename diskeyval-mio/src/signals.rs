@@ -1,22 +1,19 @@
 //! The orderly end of a process at a signal.
 
-use diskeyval_host::{StartError, wait};
+use diskeyval_core::host::{self, wait};
 
-use crate::store::Store;
-
-/// The result of [`end_on_signals`](Store::end_on_signals). Keep it in a variable of `main`.
-///
-/// Before a signal, dropping it does nothing, and the handlers stay. After a signal, dropping it ends the node as `end_on_signals`
-/// describes, and blocks until then. So a `main` that returns because a call was refused does not cut the handover short.
+/// The result of [`end_on_signals`](crate::Store::end_on_signals). Keep it in a variable of `main`.
+/// [Details](host::SignalGuard)
 #[must_use = "keep it until `main` returns, as in `let _signals = node.end_on_signals()?;`"]
 #[derive(Debug)]
-pub struct SignalGuard(diskeyval_host::SignalGuard);
+pub struct SignalGuard(pub(crate) host::SignalGuard);
 
 impl SignalGuard {
     /// Blocks until the process gets SIGTERM or SIGINT, for a program with a graceful shutdown of its own.
     ///
-    /// A signal that arrives during this call ends neither the node nor the process. The program finishes its work, and calls
-    /// [`end`](Store::end) or drops this guard. It keeps its locks meanwhile. A second Ctrl-C still ends the process at once.
+    /// A signal that arrives during this call ends neither the node nor the process. The program finishes its
+    /// work, and calls [`end`](crate::Store::end) or drops this guard. It keeps its locks meanwhile. A second
+    /// Ctrl-C still ends the process at once.
     ///
     /// ```no_run
     /// # fn example(node: diskeyval_mio::Node) -> Result<(), Box<dyn std::error::Error>> {
@@ -30,37 +27,5 @@ impl SignalGuard {
     /// ```
     pub fn wait(&self) {
         wait(self.0.wait());
-    }
-}
-
-/// # Graceful shutdown
-impl<K> Store<K> {
-    /// Ends this node or client, and then the process, at SIGTERM or SIGINT (Ctrl-C). No handler is installed without this call.
-    ///
-    /// 1. All locks and leases count as lost, and campaigns and waits for locks end. Reads and writes go on.
-    /// 2. Each lock passes on when the program drops it. The node waits for that for a quarter of
-    ///    [`handover`](crate::Discovery::handover), 2.5 s by default. **A lock that is never dropped passes on after its time to live.**
-    ///    The same holds for a lease whose [`remaining`](crate::Lease::remaining) the program has read. Other leases end at once.
-    /// 3. The node refuses further calls and hands its role over. Then the process dies of the signal, as it would without a handler.
-    ///
-    /// A node that runs alone releases its program's locks at once. A second Ctrl-C ends the process at once, with the exit code 130; a second SIGTERM
-    /// changes nothing. If several nodes of a process have made this call, all end at the same time.
-    ///
-    /// ```no_run
-    /// # fn example(config: diskeyval_mio::Config) -> Result<(), diskeyval_mio::StartError> {
-    /// let node = diskeyval_mio::Node::start(config)?;
-    /// let _signals = node.end_on_signals()?;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// To finish work of your own first, use [`SignalGuard::wait`]. A program that handles signals itself calls `end` instead.
-    ///
-    /// # Errors
-    /// [`StartError::Io`]: the operating system cannot create a thread or a file descriptor.
-    #[doc(alias = "SIGTERM")]
-    #[doc(alias = "graceful_shutdown")]
-    pub fn end_on_signals(&self) -> Result<SignalGuard, StartError> {
-        self.handle.end_on_signals().map(SignalGuard)
     }
 }

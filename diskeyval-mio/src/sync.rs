@@ -3,7 +3,7 @@
 //! `diskeyval-core/tests/threads` compiles `loan.rs`, `notifier.rs` and `threads.rs` against a module with the same names, in which a
 //! seed decides the order of the threads.
 
-#[cfg(target_os = "linux")]
+#[cfg(all(target_os = "linux", feature = "redis"))]
 pub(crate) use std::sync::OnceLock;
 pub(crate) use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 pub(crate) use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};

@@ -1,14 +1,14 @@
 //! The threads of a node, and which of them runs the driver.
 //!
-//! The io thread owns the driver, and the events thread runs the callbacks. Each answer for a callback would wake the events thread, and
-//! the next request the io thread. So while callbacks are short and frequent, the events thread borrows the driver, and takes turns
-//! between callbacks. It puts the driver down before each callback: if one is slow or blocks, the io thread takes the driver back.
-//! On Linux, the thread of the Redis port borrows the driver, too (`threads/redis.rs`).
+//! The io thread owns the driver, and the events thread runs the callbacks. Each answer for a callback would
+//! wake the events thread, and the next request the io thread. So while callbacks are short and frequent, the
+//! events thread borrows the driver, and takes turns between callbacks. It puts the driver down before each
+//! callback: if one is slow or blocks, the io thread takes the driver back. On Linux, the thread of the Redis
+//! port borrows the driver, too (`threads/redis.rs`).
 
-#[cfg(target_os = "linux")]
+#[cfg_attr(not(all(target_os = "linux", feature = "redis")), path = "threads/no_redis_loan.rs")]
 mod redis;
 
-use std::io;
 use std::time::Duration;
 
 use diskeyval_host::StopReason;
@@ -16,7 +16,8 @@ use diskeyval_host::StopReason;
 use crate::driver::{Driving, Shared};
 use crate::loan::{Loan, PATIENCE};
 use crate::notifier::Run;
-use crate::sync::{Arc, Instant, PortWait};
+use crate::sync::Instant;
+pub(crate) use redis::wait_of_port;
 
 /// What a loan saves for a run of callbacks: two switches between threads.
 const SAVED_PER_RUN: Duration = Duration::from_micros(50);
@@ -34,7 +35,6 @@ struct Running {
 #[derive(Default)]
 pub(crate) struct Loans {
     callbacks: Loan<Box<Running>>,
-    #[cfg(target_os = "linux")]
     port: redis::PortLoan,
 }
 
@@ -49,7 +49,6 @@ pub(crate) fn run_node(driving: Driving) {
         if shared.loans.callbacks.take_request() {
             running = shared.loans.callbacks.lend(running, || shared.hub.interrupt());
         }
-        #[cfg(target_os = "linux")]
         if running.end.is_none() {
             running = shared.loans.port.lend_on_request(running);
         }
@@ -91,17 +90,6 @@ pub(crate) fn run_callbacks(shared: &Shared) {
     });
 }
 
-/// Returns the function with which the thread of the Redis port waits.
-pub(crate) fn wait_of_port(shared: Arc<Shared>) -> impl FnMut(&mut PortWait) -> io::Result<()> {
-    #[cfg(target_os = "linux")]
-    return redis::wait_of_port(shared);
-    #[cfg(not(target_os = "linux"))]
-    {
-        drop(shared);
-        PortWait::block
-    }
-}
-
 /// Whether recent callbacks took less time than a loan saves. Longer ones are better run beside the driver.
 #[derive(Default)]
 struct Balance {
@@ -111,7 +99,8 @@ struct Balance {
 }
 
 impl Balance {
-    /// The largest credit and debt. After a callback that has blocked, later ones make up for its delay before the next loan.
+    /// The largest credit and debt. After a callback that has blocked, later ones make up for its delay
+    /// before the next loan.
     const EVEN: Duration = PATIENCE;
 
     /// Adds a run of callbacks. Returns `true` if a loan pays.

@@ -1,85 +1,62 @@
 //! Watches of a range of keys.
 
 use std::fmt;
-use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use diskeyval_core::host::{self, WatchEvent, wait};
 use diskeyval_core::{Error, Position, Update};
 
-use crate::store::{KeepsClient, Store};
-
-/// The updates of a range of keys, each once and in order ([`Node::watch`](crate::Node::watch)). This iterator blocks until the next
-/// event, and ends when the node has stopped, or with another error that stays ([`end`](Watcher::end)).
-///
-/// A slow reader costs the node nothing: it continues from its [`position`](Watcher::position), and gets a
-/// [`Gap`](WatchEvent::Gap) if the node no longer has all updates since
-/// ([`Limits::history_bytes`](crate::Limits::history_bytes)).
-///
-/// The updates of a typed watch ([`Typed::watch`](crate::Typed::watch)) are [`TypedUpdate`](crate::TypedUpdate)s.
-///
-/// A watcher keeps its client running, but not its node.
+/// The updates of a range of keys, each once and in order. This iterator blocks until the next event.
+/// [Details](host::Watcher)
 #[doc(alias = "Subscription")]
 #[must_use = "a watcher reports nothing unless it is asked for the next event"]
-pub struct Watcher<U = Update> {
-    watcher: host::Watcher,
-    convert: fn(Update) -> U,
-    _keeps: KeepsClient,
-}
+pub struct Watcher<U = Update>(pub(crate) host::Watcher<U>);
 
-impl<U: From<Update>> Watcher<U> {
-    pub(crate) fn new<K>(watcher: host::Watcher, convert: fn(Update) -> U, store: &Store<K>) -> Watcher<U> {
-        Watcher { watcher, convert, _keeps: store.keep_client() }
-    }
-
-    /// Waits for the next event, for `span` at most, and returns it. Returns `None` if there was none in time, or if the watch
-    /// has ended ([`is_over`](Watcher::is_over)).
+impl<U> Watcher<U> {
+    /// Waits for the next event, for `span` at most, and returns it. [Details](host::Watcher::next_timeout)
     pub fn next_timeout(&mut self, span: Duration) -> Option<WatchEvent<U>> {
-        wait(self.watcher.next_timeout(span)).map(|event| event.map(self.convert))
+        wait(self.0.next_timeout(span))
     }
 
-    /// Returns the next event if one has arrived. Does not wait.
+    /// Returns the next event if one has arrived. [Details](host::Watcher::try_next)
     pub fn try_next(&mut self) -> Option<WatchEvent<U>> {
-        match self.watcher.poll_next(&mut Context::from_waker(Waker::noop())) {
-            Poll::Ready(event) => event.map(|event| event.map(self.convert)),
-            Poll::Pending => None,
-        }
+        self.0.try_next()
     }
 
-    /// Returns the position after the last event that was returned. Store it to continue later, on any node of the cluster, with
-    /// [`Watch::after`](crate::Watch::after).
+    /// Returns the position after the last event that was returned. [Details](host::Watcher::position)
     pub fn position(&self) -> Position {
-        self.watcher.position()
+        self.0.position()
     }
 
-    /// Returns `true` if the events so far add up to one revision of the keys. That is not so after a part of a batch, nor while there
-    /// are [present keys](crate::Watch::with_present) that were not returned yet, at the beginning and after a [`Gap`](WatchEvent::Gap).
+    /// Returns `true` if the events so far add up to one revision of the keys.
+    /// [Details](host::Watcher::is_complete)
     pub fn is_complete(&self) -> bool {
-        self.watcher.is_complete()
+        self.0.is_complete()
     }
 
-    /// Returns `true` if the watch has ended, because the node has stopped for example, and all events were read.
+    /// Returns `true` if the watch has ended, because the node has stopped for example, and all events were
+    /// read. [Details](host::Watcher::is_over)
     pub fn is_over(&self) -> bool {
-        self.watcher.end().is_some()
+        self.0.is_over()
     }
 
-    /// Returns why the watch has ended, or `None` while it goes on. An error that passes, such as a lost quorum, ends no watch.
+    /// Returns why the watch has ended, or `None` while it goes on. [Details](host::Watcher::end)
     #[must_use = "this ends nothing: drop the watcher to end the watch"]
     pub fn end(&self) -> Option<&Error> {
-        self.watcher.end()
+        self.0.end()
     }
 }
 
-impl<U: From<Update>> Iterator for Watcher<U> {
+impl<U> Iterator for Watcher<U> {
     type Item = WatchEvent<U>;
 
     fn next(&mut self) -> Option<WatchEvent<U>> {
-        wait(self.watcher.next()).map(|event| event.map(self.convert))
+        wait(self.0.next())
     }
 }
 
 impl<U> fmt::Debug for Watcher<U> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Watcher").field("position", &self.watcher.position()).finish_non_exhaustive()
+        self.0.fmt(f)
     }
 }

@@ -1,4 +1,4 @@
-//! The memory of three real nodes follows the formula of `docs/src/memory-model.md`. The allocator counts for all threads, so this is a
+//! The memory of three real nodes follows the formula of `docs/internals/memory-model.md`. The allocator counts for all threads, so this is a
 //! process of its own, with one test.
 
 use std::alloc::System;

@@ -30,7 +30,7 @@ enum Started {
     Mio(on_mio::Started),
     OwnLoop(on_mio::Started, Mutex<Option<JoinHandle<()>>>),
     Smol(on_smol::Started),
-    Tokio(on_tokio::Store),
+    Tokio(on_tokio::Started),
 }
 
 impl Adapter for Mixed {

@@ -212,6 +212,10 @@ impl<'w> World<'w> {
         self.nodes.push(Node::new(options, host, clock));
         self.names.push(id);
         self.network.add_node();
+        let added = self.nodes.len() - 1;
+        for other in 0..added {
+            self.network.set_distance(added, other, self.variants.round_trip(added, other));
+        }
         self.conduct.add_node();
         self.nodes.len() - 1
     }

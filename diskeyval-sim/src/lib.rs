@@ -5,10 +5,10 @@
 #![warn(missing_docs)]
 
 // Each folder uses only those above it.
-#[cfg(any(feature = "testing", feature = "processes"))]
+#[cfg(feature = "testing")]
 mod schedule;
 
-#[cfg(feature = "timeline")]
+#[cfg(feature = "testing")]
 mod trace;
 
 #[cfg(feature = "testing")]
@@ -48,7 +48,7 @@ pub use {
 };
 
 /// The source of the random choices of a plan: a seed, or the bytes of a fuzzer.
-#[cfg(any(feature = "testing", feature = "processes"))]
+#[cfg(feature = "testing")]
 pub mod choice {
     pub use crate::schedule::choice::Choices;
 }
@@ -69,20 +69,14 @@ pub mod run {
 #[doc(hidden)]
 pub mod internal {
     pub use diskeyval_checker::linear;
-    #[cfg(feature = "conformance")]
-    pub use diskeyval_conformance::api_methods;
-    #[cfg(feature = "processes")]
-    pub use diskeyval_conformance::processes;
+    #[cfg(feature = "testing")]
+    pub use diskeyval_timeline::{self as timeline, notes, picture};
 
-    #[cfg(any(feature = "testing", feature = "processes"))]
-    pub use crate::schedule::choice;
-    #[cfg(feature = "timeline")]
-    pub use crate::trace::{notes, picture, timeline};
     #[cfg(feature = "testing")]
     pub use crate::{
         rules::invariants,
         scenario::{costs, recordings, run},
-        schedule::draw,
+        schedule::{choice, draw},
         search::{explore, hunt, images, shrink},
         trace::coverage,
         workload::procedures,

@@ -1,4 +1,4 @@
-//! Three nodes in memory that hold many watches, mirrors or locks, for `diskeyval-mio/benches/waiting.py`.
+//! Three nodes in memory that hold many watches, mirrors or locks, for `diskeyval-sim/lab/scripts/waiting.py`.
 //!
 //! Reads lines `watches N`, `mirrors N`, `locks N` and `batches N`, and answers each with the commit index.
 

@@ -76,7 +76,7 @@ impl Cluster {
     /// # Cancellation
     /// Dropping the future changes nothing.
     pub async fn leader(&self, timeout: Duration) -> Result<&Node, Error> {
-        leader_among(&self.nodes, |node| &node.handle, timeout).await
+        leader_among(&self.nodes, Node::as_ref, timeout).await
     }
 
     /// Stops all nodes at the same time.

@@ -4,39 +4,31 @@
 //! wait -> one turn of the driver of the host, which calls `net/`
 //! ```
 
-use std::convert::Infallible;
 use std::fmt;
 use std::future::Future;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll};
-use std::time::Duration;
 
-use diskeyval_core::Fault;
-use diskeyval_core::host::{StopReason, adapter, within};
-use diskeyval_host::NodeShared;
+use diskeyval_core::host::adapter;
 use futures_lite::FutureExt;
 use futures_lite::future::{poll_once, yield_now};
-use smol::channel::Receiver;
 
 use crate::net::Net;
 use crate::repoll::Repolled;
-use crate::timer::{DriverTimer, Timers};
+use crate::timer::DriverTimer;
 use crate::waker::DriverWaker;
-
-/// How long a disk operation may take after the driver was dropped.
-const LAST_OPERATION: Duration = Duration::from_secs(5);
 
 /// Runs a node: a future for any executor, which completes when the node has ended.
 ///
-/// It uses smol's reactor, and polls the tasks of its connections itself. The disk has a thread of its own. While the future is not
-/// polled, the node stands still.
+/// It uses smol's reactor, and polls the tasks of its connections itself. The disk has a thread of its own.
+/// While the future is not polled, the node stands still.
 ///
 /// # Cancellation
 /// Dropping it ends the node at once, without notice to its peers. Outstanding requests end as
-/// [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Doubt::Stopped`](crate::Doubt::Stopped), and all sockets are closed.
-/// A disk operation under way is finished first, and keeps the directory locked until then: [`Node::end`](crate::Node::end)
-/// waits for it. Called before, it stops the node in order.
+/// [`Refusal::Stopped`](crate::Refusal::Stopped) or [`Doubt::Stopped`](crate::Doubt::Stopped), and all
+/// sockets are closed. A disk operation under way is finished first, and keeps the directory locked until
+/// then: [`Node::end`](crate::Node::end) waits for it. Called before, it stops the node in order.
 #[must_use = "the node runs only while this is polled"]
 pub struct Driver(Repolled);
 
@@ -57,25 +49,6 @@ impl Future for Driver {
 impl fmt::Debug for Driver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Driver").finish_non_exhaustive()
-    }
-}
-
-/// What the driver shares with all handles.
-pub(crate) struct Shared {
-    pub(crate) node: Arc<NodeShared>,
-    /// No message arrives: the channel is closed when the directory is free.
-    pub(crate) directory: Option<Receiver<Infallible>>,
-}
-
-impl Shared {
-    /// Waits until the node has ended. If its driver was dropped, a disk operation under way is finished first.
-    pub(crate) async fn ended(&self) {
-        let end = self.node.published.wait(|news| news.end.clone()).await;
-        if let (StopReason::Crashed | StopReason::Halted(Fault::Crashed { .. }), Some(directory)) =
-            (end, &self.directory)
-        {
-            within(&Timers, LAST_OPERATION, directory.recv()).await;
-        }
     }
 }
 

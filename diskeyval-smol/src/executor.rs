@@ -1,7 +1,8 @@
 //! The thread that runs the nodes and clients of a process, unless the program spawns their drivers itself.
 //!
-//! A thread in `smol::block_on` waits for sockets itself, which saves a hop between threads for each message. But as long as there is
-//! such a thread, that of smol's reactor wakes up to eleven times after each event. So this thread waits in that way only under load.
+//! A thread in `smol::block_on` waits for sockets itself, which saves a hop between threads for each message.
+//! But as long as there is such a thread, that of smol's reactor wakes up to eleven times after each event.
+//! So this thread waits in that way only under load.
 
 use std::future::{pending, poll_fn};
 use std::sync::{LazyLock, OnceLock};
@@ -23,16 +24,16 @@ static EXECUTOR: Executor<'static> = Executor::new();
 /// The process that has started the first node or client.
 static FIRST: OnceLock<ForkGuard> = OnceLock::new();
 
-/// Returns `true` in a forked child of a process that has used this adapter. It lacks the threads of smol, which cannot be started
-/// again, and shares the reactor's descriptors with its parent.
+/// Returns `true` in a forked child of a process that has used this adapter. It lacks the threads of smol,
+/// which cannot be started again, and shares the reactor's descriptors with its parent.
 pub(crate) fn is_forked() -> bool {
     FIRST.get_or_init(ForkGuard::default).has_forked()
 }
 
 /// Checks that this process can run a node or client.
 pub(crate) fn check_process() -> Result<(), StartError> {
-    let why = "this process was forked after its parent had used diskeyval-smol, whose threads it lacks: fork before the first \
-               start, or use diskeyval-mio";
+    let why = "this process was forked after its parent had used diskeyval-smol, whose threads it lacks: \
+               fork before the first start, or use diskeyval-mio";
     if is_forked() { Err(StartError::io("drive the node", io::Error::other(why))) } else { Ok(()) }
 }
 
@@ -47,12 +48,25 @@ pub(crate) async fn sleep_in_child(until: Instant) {
 }
 
 /// Runs a driver to its end. With `SMOL_THREADS`, the program has chosen smol's global executor.
-pub(crate) fn spawn(driver: Driver) {
+pub(crate) fn spawn(driver: Driver) -> Result<(), StartError> {
+    check_threads()?;
     static HAS_THREAD: LazyLock<bool> = LazyLock::new(|| {
         env::var_os("SMOL_THREADS").is_none()
             && thread::Builder::new().name("dkv-smol".into()).spawn(run).is_ok()
     });
     if *HAS_THREAD { EXECUTOR.spawn(driver) } else { smol::spawn(driver) }.detach();
+    Ok(())
+}
+
+/// Checks that the executor of smol has a thread: without one, a node would never run.
+fn check_threads() -> Result<(), StartError> {
+    let threads = env::var("SMOL_THREADS").ok().and_then(|threads| threads.parse::<i32>().ok());
+    if threads.is_none_or(|threads| threads > 0) {
+        return Ok(());
+    }
+    let why = "the variable SMOL_THREADS gives smol's executor no thread: unset it, set it to 1 or more, or \
+               have another executor poll the driver (`Node::with_driver`)";
+    Err(StartError::io("drive the node", io::Error::other(why)))
 }
 
 fn run() {

@@ -14,8 +14,9 @@
 //! }
 //! ```
 //!
-//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this program on a laptop.
-//! [A program with a lock and a clean stop](#diskeyval-smol) follows this overview, of which most programs need only the first four rows.
+//! Each replica of your service starts one [`Node`]. `DISKEYVAL_ALONE=true cargo run` runs this program on a
+//! laptop. [A program with a lock and a clean stop](#diskeyval-smol) follows this overview, of which most
+//! programs need only the first four rows.
 //!
 //! | Task | Items |
 //! |---|---|
@@ -47,33 +48,17 @@
 #![cfg_attr(docsrs, feature(doc_cfg))]
 #![forbid(unsafe_code)]
 
-// The reference lists methods in the order of these modules.
-mod start;
-
-mod client;
-mod store;
-
-mod signals;
-
-mod node;
-
-mod blocking;
 #[cfg(feature = "dev-certs")]
 mod cluster;
 mod driver;
-mod events;
 mod executor;
-mod holder;
-mod lease;
-mod mirror;
 mod net;
-mod pending;
 mod recover;
 mod repoll;
+mod start;
+mod store;
 mod timer;
-mod typed;
 mod waker;
-mod watcher;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -90,28 +75,21 @@ pub use diskeyval_core::{
     RaftRole, Read, Recovery, Redis, RedisTls, Refusal, Scan, Secret, Standing, Status, StorageFault, Term,
     Tls, TlsFiles, Update, Versioned, View, explain, storage,
 };
+pub use diskeyval_host::store::{Events, Pending, Store, Typed};
 pub use diskeyval_host::{
-    Added, BackupError, Commit, Deleted, Holder, MirrorView, Notice, RecoverError, Recovered, RenewalError,
-    StartError, StoreConfig, Swap, TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch, WatchEvent,
-    openmetrics, raise_file_limit, read_backup, restore, restore_named, save_backup,
+    Added, BackupError, Campaign, Commit, Deleted, Holder, HolderWatcher, Lease, Lock, Mirror, MirrorView,
+    Notice, RecoverError, Recovered, RenewalError, SignalGuard, StartError, StoreConfig, Swap,
+    TooManyWatchers, Transaction, TypedPage, TypedUpdate, Watch, WatchEvent, Watcher, openmetrics,
+    raise_file_limit, read_backup, restore, restore_named, save_backup,
 };
 #[cfg(feature = "dev-certs")]
 pub use diskeyval_host::{ClusterError, certs};
 pub use driver::Driver;
-pub use events::Events;
-pub use holder::HolderWatcher;
-pub use lease::{Lease, Lock};
-pub use mirror::Mirror;
-pub use pending::Pending;
 pub use recover::Recoverable;
-pub use signals::SignalGuard;
-pub use store::{AnyStore, Campaign, Client, Node, Store, kind};
-pub use typed::Typed;
-pub use watcher::Watcher;
+pub use store::{AnyStore, Client, Node, kind};
 
 /// Takes a lock, even if a thread has panicked while it held it: each critical section leaves its data
-/// consistent at every step. No lock is held while a task waits, except for the one of the certificate
-/// files, where that does no harm.
+/// consistent at every step. No lock is held while a task waits.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -3,61 +3,45 @@
 #[cfg(all(test, feature = "dev-certs"))]
 mod tests;
 
-use std::convert::Infallible;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::TcpListener;
 use std::sync::Arc;
 
 use diskeyval_core::host::adapter::{Started, start_client};
+use diskeyval_core::host::store::{Adapter, Store};
 use diskeyval_core::host::{StartError, bind};
-use diskeyval_core::{ClientConfig, Config, DiskDone, DiskError, DiskOp};
-use diskeyval_host::PortWait;
+use diskeyval_core::{ClientConfig, Config};
 use diskeyval_host::adapter::hooks::{assemble, serve_ports};
-use diskeyval_host::{Directory, DiskBackend, Files};
-use smol::channel::{Receiver, Sender, bounded};
+use diskeyval_host::{Directory, DiskBackend, Files, PortWait};
 use smol::unblock;
 
-use crate::driver::{Driver, Parts, Shared};
-use crate::executor::check_process;
+use crate::driver::{Driver, Parts};
+use crate::executor::{self, check_process};
 use crate::net::Net;
-use crate::store::{Client, Inner, Node, Store};
+use crate::store::kind::Smol;
+use crate::store::{Client, Node};
 use crate::timer::{DriverTimer, Timers};
 use crate::waker::DriverWaker;
 
-/// # Starting a node
-impl Node {
-    /// Starts a node. It listens, connects to its peers, and runs until [`end`](Node::end).
-    ///
-    /// Waits until the node has read its directory, if it has one. With much data this can take long, and on a full
-    /// disk it lasts until there is room. To wait for the cluster, call [`wait_serving`](Node::wait_serving) afterwards.
-    ///
-    /// A node that finds a corrupted file starts as well, but does not vote, replicate or serve until the cluster
-    /// readmits it ([`Notice::Damaged`](crate::Notice::Damaged), [`Standing::Damaged`](crate::Standing::Damaged)).
-    ///
-    /// The node runs on a thread that all nodes of the process share. To use another executor, create the node
-    /// with [`with_driver`](Node::with_driver).
-    ///
-    /// # Errors
-    /// The configuration is invalid, the address or the directory cannot be used, or the executor of smol has no thread
-    /// (`SMOL_THREADS=0`), or this process was forked after a start in its parent.
-    ///
-    /// # Cancellation
-    /// Dropping the future cancels the start, and the node stops.
-    #[doc(alias = "diskeyval")]
-    pub async fn start(config: Config) -> Result<Node, StartError> {
-        crate::node::check_executor()?;
-        Node::spawn(Node::with_driver(config).await?).await
+impl Adapter for Smol {
+    type Driver = Driver;
+
+    async fn node(listener: Option<TcpListener>, config: Config) -> Result<(Node, Driver), StartError> {
+        start_with(listener, config, Files::new).await
+    }
+
+    async fn client(config: ClientConfig) -> Result<(Client, Driver), StartError> {
+        check_process()?;
+        let waker = Arc::new(DriverWaker::default());
+        let wake = wake(&waker);
+        with_sockets(unblock(move || start_client(&config, Timers, wake)).await?, None, waker)
+    }
+
+    fn spawn(driver: Driver) -> Result<(), StartError> {
+        executor::spawn(driver)
     }
 }
 
-/// Creates a node and its driver.
-pub(crate) async fn start(
-    listener: Option<TcpListener>,
-    config: Config,
-) -> Result<(Node, Driver), StartError> {
-    start_with(listener, config, Files::new).await
-}
-
-/// The same, with a chosen implementation of the disk.
+/// Creates a node and its driver, with a chosen implementation of the disk.
 async fn start_with<P: DiskBackend>(
     listener: Option<TcpListener>,
     mut config: Config,
@@ -69,26 +53,17 @@ async fn start_with<P: DiskBackend>(
         None => Some(bind_when_free(&config).await?),
         given => given,
     };
-    let (waker, (in_use, directory)) = (Arc::new(DriverWaker::default()), bounded(1));
+    let waker = Arc::new(DriverWaker::default());
     let wake = wake(&waker);
     // Resolving names and opening directories may block.
     let (listener, started) = unblock(move || {
         let listener = listener.map_or_else(|| bind(&config), Ok)?;
-        let backend = |directory| Held { backend: on(directory), _in_use: in_use };
-        let (started, _) = assemble(&listener, &mut config, Timers, wake, backend)?;
+        let (started, _) = assemble(&listener, &mut config, Timers, wake, on)?;
         serve_ports(&started, PortWait::block)?;
         Ok::<_, StartError>((listener, started))
     })
     .await?;
-    with_sockets(started, Some(listener), waker, Some(directory))
-}
-
-/// Creates a client and its driver.
-pub(crate) async fn connect(config: ClientConfig) -> Result<(Client, Driver), StartError> {
-    check_process()?;
-    let waker = Arc::new(DriverWaker::default());
-    let wake = wake(&waker);
-    with_sockets(unblock(move || start_client(&config, Timers, wake)).await?, None, waker, None)
+    with_sockets(started, Some(listener), waker)
 }
 
 fn wake(waker: &Arc<DriverWaker>) -> impl Fn() + Send + Sync + use<> {
@@ -97,38 +72,20 @@ fn wake(waker: &Arc<DriverWaker>) -> impl Fn() + Send + Sync + use<> {
 }
 
 fn with_sockets<K>(
-    Started { handle, driver, ports, .. }: Started,
+    started: Started,
     listener: Option<TcpListener>,
     waker: Arc<DriverWaker>,
-    directory: Option<Receiver<Infallible>>,
 ) -> Result<(Store<K>, Driver), StartError> {
-    let no_sockets = |source| StartError::io("watch sockets", source);
-    let local_addr = listener
-        .as_ref()
-        .map_or(Ok((Ipv4Addr::UNSPECIFIED, 0).into()), TcpListener::local_addr)
-        .map_err(no_sockets)?;
-    let net = Net::new(listener, waker.clone()).map_err(no_sockets)?;
-    let shared = Shared { node: handle.shared().clone(), directory };
+    let net = Net::new(listener, waker.clone()).map_err(|source| StartError::io("watch sockets", source))?;
+    let (store, driver) = started.into_store();
     let parts = Parts { net, waker, timer: DriverTimer::default(), driver };
-    Ok((Store::of(handle, Inner { shared, local_addr, ports, is_own: true }), Driver::of(parts.run())))
-}
-
-/// A disk that closes a channel after it has released its directory.
-struct Held<P> {
-    backend: P,
-    _in_use: Sender<Infallible>,
-}
-
-impl<P: DiskBackend> DiskBackend for Held<P> {
-    fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
-        self.backend.perform(what)
-    }
+    Ok((store, Driver::of(parts.run())))
 }
 
 /// Binds the configured address, and waits up to a second while the address is in use.
 ///
-/// A closed listener can keep its port until smol's reactor has seen the cancellation of its poll. Without the wait, a node
-/// could fail to start directly after another has ended.
+/// A closed listener can keep its port until smol's reactor has seen the cancellation of its poll. Without
+/// the wait, a node could fail to start directly after another has ended.
 #[cfg(windows)]
 async fn bind_when_free(config: &Config) -> Result<TcpListener, StartError> {
     let attempt = || {

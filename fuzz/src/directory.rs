@@ -1,5 +1,5 @@
 //! Modifies the files of a node with knowledge of their format: checksums are correct where that is wanted.
-//! The format comes from `docs/src/storage-format.md`, not from the code that is tested.
+//! The format comes from `docs/internals/storage-format.md`, not from the code that is tested.
 
 use std::sync::LazyLock;
 

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{
     CloseReason, Command, ConnId, DialError, DiskDone, DiskError, EntryId, Expect, Incarnation, Index, Input,
-    MemberChange, NodeId, Origin, Read, Request, Term,
+    KeyRange, MemberChange, NodeId, Op, Origin, Read, Request, Term,
 };
 use diskeyval_proto::inspect::forge::{self, Mask};
 
@@ -304,7 +304,15 @@ fn ask(driver: &mut Driver, chance: &mut Unstructured<'_>) -> Result<()> {
             Request::Write(Command::CompareAndSet { key, expect, value })
         }
         6..=8 => Request::Get { key, read: *chance.choose(&[Read::Linearizable, Read::Lease, Read::Local])? },
-        9 => Request::View,
+        // These draw nothing, so that kept inputs keep their meaning.
+        9 => match key.len() % 4 {
+            0 => Request::View,
+            1 => Request::Get { key, read: Read::AtLeast(value.len() as u64 / 30) },
+            2 => Request::Batch(Op::append(key, value).into()),
+            _ => Request::Batch(
+                [Op::check_count(KeyRange::all().before(key.clone()), 0..=2), Op::set(key, value)].into(),
+            ),
+        },
         10 => Request::Status,
         11 => Request::Snapshot,
         12 => {

@@ -1,4 +1,4 @@
-//! Encodes messages of every kind with arbitrary fields, as described in `docs/src/wire-format.md`, without
+//! Encodes messages of every kind with arbitrary fields, as described in `docs/internals/wire-format.md`, without
 //! the code that is tested.
 
 use std::ops::RangeInclusive;
@@ -377,7 +377,7 @@ impl Writer<'_, '_, '_> {
 
     fn leader_message(&mut self) -> Result<()> {
         self.kind(5);
-        let kind = self.any_kind(5)?;
+        let kind = self.any_kind(6)?;
         self.term()?;
         match kind {
             0 => {
@@ -387,7 +387,7 @@ impl Writer<'_, '_, '_> {
                     self.out.extend_from_slice(&framed(&entry));
                 }
             }
-            1 => self.index()?,
+            1 | 6 => self.index()?,
             2 => {
                 self.fields([Self::entry_id, Self::index, Self::number, Self::index])?;
                 self.option(|writer| {

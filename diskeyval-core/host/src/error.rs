@@ -26,8 +26,8 @@ pub enum StartError {
         /// The error of the operating system.
         source: io::Error,
     },
-    /// Another user owns the directory or a file in it, and this process may not use that. This happens if a command such as
-    /// `recover` was run by root.
+    /// Another user owns the directory or a file in it, and this process may not use that. This happens if a
+    /// command such as `recover` was run by root.
     OtherOwner {
         /// The directory or file.
         path: PathBuf,
@@ -80,8 +80,8 @@ impl StartError {
 pub(super) const RAISE_LIMIT: &str =
     "raise the limit of this process (`ulimit -n`, or `LimitNOFILE` of systemd)";
 
-/// Returns which limit to raise, if the error is that too many files are open. Sockets count, too, so a flood of
-/// connections can cause it.
+/// Returns which limit to raise, if the error is that too many files are open. Sockets count, too, so a flood
+/// of connections can cause it.
 #[cfg(unix)]
 pub(super) fn too_many_open(error: &io::Error) -> Option<&'static str> {
     use rustix::io::Errno;
@@ -97,7 +97,8 @@ pub(super) fn too_many_open(_: &io::Error) -> Option<&'static str> {
     None
 }
 
-/// Returns the text of an error of the operating system. If too many files are open, it says which limit to raise.
+/// Returns the text of an error of the operating system. If too many files are open, it says which limit to
+/// raise.
 pub fn io_error_text(error: &io::Error) -> String {
     match too_many_open(error) {
         Some(remedy) => format!("{error}: {remedy}"),
@@ -113,10 +114,12 @@ impl fmt::Display for StartError {
                 let remedy = match source.kind() {
                     _ if let Some(remedy) = too_many_open(source) => remedy,
                     io::ErrorKind::AddrInUse => {
-                        "another process listens there: end it, or choose another port (0 takes any that is free)"
+                        "another process listens there: end it, or choose another port (0 takes any that is \
+                         free)"
                     }
                     io::ErrorKind::AddrNotAvailable => {
-                        "this machine has no such address: choose one of its own, or 0.0.0.0 or :: for all of them"
+                        "this machine has no such address: choose one of its own, or 0.0.0.0 or :: for all \
+                         of them"
                     }
                     io::ErrorKind::PermissionDenied => {
                         "this process may not use that port: choose one above 1023"
@@ -150,8 +153,8 @@ impl fmt::Display for StartError {
                 let name = if *owner == 0 { "root".into() } else { format!("user {owner}") };
                 write!(
                     f,
-                    "{path} belongs to {name}, and this process, of user {user}, may not use it: give it to that user \
-                     (`sudo chown -R {user} {dir}`)"
+                    "{path} belongs to {name}, and this process, of user {user}, may not use it: give it to \
+                     that user (`sudo chown -R {user} {dir}`)"
                 )
             }
             StartError::DirectoryInUse { path, holder } => {

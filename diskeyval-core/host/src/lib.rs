@@ -1,8 +1,10 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
+#![cfg_attr(not(feature = "redis"), allow(dead_code, reason = "only the Redis port uses some of the host"))]
 
 pub mod adapter;
 mod api;
+mod blocking;
 mod clock;
 pub mod command;
 mod crypto;
@@ -17,8 +19,10 @@ mod net;
 mod ports;
 #[cfg(feature = "inspect")]
 pub mod simulation;
+pub mod store;
 mod sync;
 mod takeover;
+mod threads;
 mod troubles;
 
 pub use api::handle::{
@@ -31,8 +35,9 @@ pub use api::notice::{Backlog, Notice, TooManyWatchers, fit_backlog};
 pub use api::results::{Added, Commit, Deleted, Swap, decode, encode};
 pub use api::signals::{SignalGuard, exit_at_second_interrupt};
 pub use api::store_config::StoreConfig;
-pub use api::typed::{Codec, Encoding, TypedPage, TypedUpdate};
+pub use api::typed::{Encoding, TypedPage, TypedUpdate};
 pub use api::watch::{Watch, WatchEvent, WatchState};
+pub use blocking::unblock;
 pub use clock::{Clock, TimeSource};
 #[cfg(feature = "dev-certs")]
 pub use dev::certs;
@@ -48,6 +53,7 @@ pub use disk::thread::DiskThread;
 pub use disk::volume::VolumeGauge;
 pub use disk::worker::{DiskReport, DiskWorker, panic_message, wake_task};
 pub use diskeyval_proto::internal::{BuildIdHasher, EngineExt, SettingsExt, is_lock_key, options};
+#[cfg(feature = "redis")]
 pub use diskeyval_redis::copied as redis_keys;
 pub use driver::directories::check_replaced_directory;
 pub use driver::dropped_writes::DroppedWrites;
@@ -74,6 +80,7 @@ pub use net::sockets::{dial_error, resolve};
 pub use ports::CONTROL_SOCKET;
 pub use ports::control::{Control, ControlStream, TRY_AGAIN, connect};
 pub use ports::monitor::{Monitor, Observe, openmetrics};
+pub use ports::redis::PortWait;
 #[cfg(feature = "inspect")]
 pub use ports::redis::{LocalRedis, SimulatedRedis};
-pub use ports::redis::{PortWait, RedisPort};
+pub use threads::spawn_thread;

@@ -21,7 +21,8 @@ pub(crate) const TURNS: &str = "diskeyval_core::host::turns";
 /// How many threads of this process are passing an event of ours to the subscriber.
 static IN_SUBSCRIBER: AtomicUsize = AtomicUsize::new(0);
 
-/// Runs a log macro of `tracing`. If the subscriber panics, only the event is lost. `tracing-subscriber` does so when stderr fails.
+/// Runs a log macro of `tracing`. If the subscriber panics, only the event is lost. `tracing-subscriber` does
+/// so when stderr fails.
 pub fn log_guarded(event: impl FnOnce()) {
     IN_SUBSCRIBER.fetch_add(1, Ordering::Relaxed);
     _ = catch_unwind(AssertUnwindSafe(event));

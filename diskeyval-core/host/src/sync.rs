@@ -10,6 +10,6 @@ pub(crate) use std::thread_local;
 
 /// Locks a mutex, even if a thread has panicked while it held the lock: each critical section in this crate leaves its data valid at
 /// every step.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,7 +1,7 @@
 //! Takes over a port or a directory from a node that has just ended.
 //!
-//! A process that was killed may still hold it. So may a child that another thread of the program is starting: until the child
-//! executes its program, it has copies of all descriptors.
+//! A process that was killed may still hold it. So may a child that another thread of the program is
+//! starting: until the child executes its program, it has copies of all descriptors.
 
 use std::io::{self, ErrorKind};
 use std::thread;

@@ -1,8 +1,8 @@
-//! Classifies the troubles that the engine does not see. [`Trouble::class`] decides for each its counter, its log level, and whether it
-//! is a problem.
+//! Classifies the troubles that the engine does not see. [`Trouble::class`] decides for each its counter, its
+//! log level, and whether it is a problem.
 //!
-//! A lasting state of the node is a problem, which `health` lists. What a caller causes is only counted, so that no stranger can
-//! degrade `health`.
+//! A lasting state of the node is a problem, which `health` lists. What a caller causes is only counted, so
+//! that no stranger can degrade `health`.
 
 mod texts;
 
@@ -17,7 +17,8 @@ use diskeyval_proto::{Instant, Metrics, Status};
 use crate::sync::lock;
 pub(crate) use texts::{is_interrupted_handshake, is_mistake};
 
-/// The minimum time between two warnings of the same kind, so that a flood of connections does not flood the log.
+/// The minimum time between two warnings of the same kind, so that a flood of connections does not flood the
+/// log.
 const WARNING_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A kind of trouble.
@@ -45,7 +46,8 @@ pub(crate) enum Trouble {
     HandshakeRefused,
     /// The same, for the same address and reason as in the last warning.
     HandshakeRefusedAgain,
-    /// A connection has ended after its TLS hello, without a TLS error. A node that stops while it connects causes that.
+    /// A connection has ended after its TLS hello, without a TLS error. A node that stops while it connects
+    /// causes that.
     HandshakeInterrupted,
 }
 
@@ -100,7 +102,8 @@ pub(crate) struct Troubles {
 }
 
 impl Troubles {
-    /// Counts an occurrence. If it has to be logged as a warning, returns the number of occurrences since the last warning.
+    /// Counts an occurrence. If it has to be logged as a warning, returns the number of occurrences since the
+    /// last warning.
     pub(crate) fn count(&self, trouble: Trouble, now: Instant) -> Option<u64> {
         let (counter, may_warn) = match trouble.class() {
             Class::Lasting => unreachable!("a lasting trouble is set, and not counted"),

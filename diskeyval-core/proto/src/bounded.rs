@@ -1,5 +1,5 @@
-//! Lists in data from disks and other nodes. The length of each is limited, and no memory is allocated for a length that a list
-//! only claims to have.
+//! Lists in data from disks and other nodes. The length of each is limited, and no memory is allocated for a
+//! length that a list only claims to have.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;

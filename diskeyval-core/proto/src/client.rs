@@ -19,6 +19,7 @@ use alloc::vec::Vec;
 use core::mem;
 use core::time::Duration;
 
+use crate::config::{ClientSettings, Limits};
 use crate::io::{Answer, Effect, Input, Request};
 use crate::kv::CLIENT_WINDOW;
 use crate::mutants::mutate;
@@ -28,8 +29,8 @@ use crate::transport::client_wire::CLIENT_VERSIONS;
 use crate::transport::{ClientMessage, ClientQuestion};
 use crate::turn::{TakeTurns, Turn};
 use crate::types::{
-    Asker, ClientKey, ClientSettings, CloseReason, ClusterId, ConnId, Deadline, Description, Instant, Limits,
-    Metrics, Refusal, Ticket, Timer, is_successor, millis,
+    Asker, ClientKey, CloseReason, ClusterId, ConnId, Deadline, Description, Instant, Metrics, Refusal,
+    Ticket, Timer, is_successor, millis,
 };
 pub(crate) use connection::Expectation;
 use connection::Welcome;
@@ -38,6 +39,9 @@ pub(crate) use uplink::Uplink;
 
 /// The pause before something that a node could not do is sent again.
 const PAUSE: Duration = Duration::from_millis(50);
+
+/// Why a request is not sent that the node would not understand. That node would close the connection.
+const OLD_NODE: &str = "the node of this client runs an older version";
 
 /// How long a client that stops waits for the end of its leases.
 const STOPS_WITHIN: Duration = Duration::from_millis(500);
@@ -240,7 +244,7 @@ impl ClientEngine {
     /// Lets the node of a connection serve this client.
     fn enter(&mut self, conn: ConnId, Welcome { version, cluster, members }: Welcome) {
         (self.cluster, self.refused) = (Some(cluster), None);
-        self.uplink.connected(conn, members, &mut self.requests);
+        self.uplink.connected(conn, version, members, &mut self.requests);
         if self.process.is_some() {
             let described = Description { host_name: self.process.clone(), ..Description::default() };
             self.uplink.send(ClientMessage::Describe(described.into()));
@@ -289,9 +293,9 @@ impl ClientEngine {
 
     fn send_questions(&mut self) {
         while self.uplink.has_credit()
-            && let Some((question, within, what)) = self.questions.next_to_send(&mut self.requests)
+            && let Some(question) = self.questions.next_to_send(self.uplink.seen, &mut self.requests)
         {
-            self.uplink.send(ClientMessage::Ask { question, within, seen: self.uplink.seen, what });
+            self.uplink.send(question);
         }
     }
 

@@ -15,8 +15,10 @@ mod state;
 pub(crate) mod tests;
 mod wiring;
 
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::{String, ToString};
+
+use bytes::Bytes;
 
 use crate::bootstrap::Bootstrap;
 use crate::io::{Answer, Effect, Input};
@@ -26,7 +28,9 @@ use crate::requests::{AdminRequests, PendingRequests};
 use crate::snapshot::Snapshots;
 use crate::transport::Transport;
 use crate::turn::{TakeTurns, Turn};
-use crate::types::{Asker, Configuration, Deadline, Instant, Metrics, NodeId, Status, Term, Timer, earlier};
+use crate::types::{
+    Asker, Configuration, Deadline, Instant, Metrics, NodeId, Status, Term, Ticket, Timer, earlier,
+};
 use autopilot::Autopilot;
 pub use autopilot::HANDOVER_LIMIT;
 use clients::{Clients, Server};
@@ -34,7 +38,7 @@ use disk::Disk;
 use own::{Admission, EngineSettings, Own, Phase};
 use parts::parts;
 use peers::announced::Announced;
-use peers::{peer_facts, rosters, slow_leaders};
+use peers::{distances, far_updates, peer_facts, rosters, slow_leaders};
 use state::State;
 use state::applying::Applying;
 use state::reported::Reported;
@@ -103,6 +107,8 @@ pub struct Engine {
     applying: Applying,
     /// The reads and writes that wait for the cluster, and the answers that are ready.
     requests: PendingRequests,
+    /// The queues of locks that pending requests of the program enter.
+    lock_queues: BTreeMap<Ticket, Bytes>,
     /// Decides when fixed members may create a cluster.
     bootstrap: Bootstrap,
     /// The pending calls of `init`.
@@ -134,6 +140,10 @@ pub struct Engine {
     rosters: rosters::Rosters,
     /// Measures round trips, to replace a slow leader.
     slow_leaders: slow_leaders::SlowLeaders,
+    /// How far away the other members are.
+    distances: distances::Distances,
+    /// The keys for which far members keep losing the race.
+    far_updates: far_updates::FarUpdates,
     /// When recent revisions were applied, for the status.
     revision_ages: crate::types::RevisionAges,
     disk: Disk,
@@ -426,9 +436,14 @@ impl Engine {
 
     /// Passes an answer on to the program, or to the client that has asked.
     #[inline(always)]
-    fn route_answer(&mut self, asker: Asker, answer: Answer) {
+    fn route_answer(&mut self, asker: Asker, mut answer: Answer) {
         match asker {
-            Asker::Program(ticket) => self.effects.push_back(Effect::Answer { ticket, answer }),
+            Asker::Program(ticket) => {
+                if !self.lock_queues.is_empty() {
+                    self.report_free_lock(ticket, &mut answer);
+                }
+                self.effects.push_back(Effect::Answer { ticket, answer });
+            }
             Asker::Watches => self.state.end_position_check(&answer, &mut self.requests),
             Asker::Client(number) => {
                 let (clients, mut server) = self.clients();
@@ -502,6 +517,9 @@ impl Engine {
             self.check_autopilot();
         }
         self.state.clock.tick(self.now, &self.settings, &mut self.raft, &self.state.kv);
+        if self.raft.is_leader() {
+            self.update_headroom();
+        }
 
         // Requests, consensus and state, until none of them has anything left to do.
         let last = loop {

@@ -2,6 +2,10 @@
 //!
 //! [`of_certificate`] implements the whole rule as a pure function. It does not check whether the certificate
 //! is *valid* (chain, dates, key): TLS does.
+//!
+//! The common name counts only without alternative names. CAs check those, so otherwise one certificate could
+//! stand for two nodes. It still counts then, since `openssl req -subj` makes such certificates. `x509-cert`
+//! reads them, because it needs no `std` and lists all names, whereas `webpki` only checks a given one.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -77,11 +81,11 @@ impl fmt::Debug for Identity {
     }
 }
 
-/// Returns the node or client that a certificate (X.509, DER) names. An ambiguous or invalid name is an error,
-/// even if another field of the certificate has a valid one.
+/// Returns the node or client that a certificate (X.509, DER) names. An ambiguous or invalid name is an
+/// error, even if another field of the certificate has a valid one.
 ///
-/// A URI is *ours* if it begins with `spiffe://diskeyval` as scheme and host, in upper or lower case. "Nobody"
-/// in the table is an [`IdentityError`].
+/// A URI is *ours* if it begins with `spiffe://diskeyval` as scheme and host, in upper or lower case.
+/// "Nobody" in the table is an [`IdentityError`].
 ///
 /// | The certificate has | It names |
 /// |---|---|

@@ -15,11 +15,12 @@ use core::fmt;
 
 use bytes::Bytes;
 
+use crate::config::MAX_FRAME;
 use crate::raft::{DurableMessage, LeaderMessage, Received};
-use crate::transport::{Frame, FrameDecoder, Service};
+use crate::transport::{ClientMessage, Failure, Frame, FrameDecoder, Service};
 use crate::types::{
-    Batch, ClusterId, Command, Content, Entry, EntryId, Incarnation, Index, LeaseId, MAX_FRAME, NodeId,
-    Payload, RaftRole, Seat, Term, Write,
+    Batch, ClusterId, Command, Content, Entry, EntryId, Incarnation, Index, LeaseId, NodeId, Payload,
+    RaftRole, Seat, Term, Write,
 };
 
 /// The consensus state of a node. It is cheap to get after every turn.
@@ -128,7 +129,7 @@ pub struct Word {
 
 /// The content of a message, as far as the invariants need it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[allow(missing_docs)] // The names are those of the protocol; `docs/src/protocol.md` explains them.
+#[allow(missing_docs)] // The names are those of the protocol; `docs/internals/protocol.md` explains them.
 pub enum Claim {
     /// A request for a vote, or for a pre-vote (`pre`).
     VoteRequest { term: Term, pre: bool, last: EntryId, handed_over: bool },
@@ -138,6 +139,8 @@ pub enum Claim {
     Append { term: Term, prev: EntryId, entries: u64, commit: Index },
     /// The new commit index.
     Commit { term: Term, commit: Index },
+    /// The leader's log is durable up to this index, and the receiver may commit by that.
+    Stored { term: Term, index: Index },
     /// A heartbeat with the number of its round.
     Heartbeat { term: Term, commit: Index, round: u64 },
     /// A request to start an election.
@@ -200,7 +203,16 @@ impl Word {
 
     /// Returns `true` if a node accepts a client by it.
     pub fn welcomes_client(&self) -> bool {
-        matches!(self.frame, Frame::Client(crate::transport::ClientMessage::Welcome { .. }))
+        matches!(self.frame, Frame::Client(ClientMessage::Welcome { .. }))
+    }
+
+    /// Returns `true` if a node refuses a client's write as overloaded. The wire has only the text of that.
+    pub fn refuses_as_overloaded(&self) -> bool {
+        matches!(
+            &self.frame,
+            Frame::Client(ClientMessage::Written { result: Err(Failure::Unable(why)), .. })
+                if why.starts_with("overloaded")
+        )
     }
 
     /// Returns the content.
@@ -214,6 +226,7 @@ impl Word {
                     commit: append.commit,
                 },
                 LeaderMessage::Commit { term, commit } => Claim::Commit { term: *term, commit: *commit },
+                LeaderMessage::Stored { term, index } => Claim::Stored { term: *term, index: *index },
                 LeaderMessage::Heartbeat(heartbeat) => Claim::Heartbeat {
                     term: heartbeat.term,
                     commit: heartbeat.commit,

@@ -18,6 +18,8 @@ use bytes::Bytes;
 pub use self::access::{Access, Change};
 pub use self::id_hasher::{BuildIdHasher, IdHasher};
 pub use self::shared_map::SharedMap;
+use crate::config::{ClientAccess, ClientSettings, Config, Limits, Redis, Settings};
+pub use crate::config::{MIN_MEMORY, options, without_cluster};
 use crate::engine::Engine;
 pub use crate::engine::{HANDOVER_LIMIT, LocalState, Reader, STEPS_DOWN};
 pub use crate::explain::problems::{Problem, ProblemKind, problems, tolerated_failures};
@@ -26,25 +28,26 @@ pub use crate::io::LockEntry;
 use crate::io::{Answer, Request};
 use crate::kv::View;
 pub use crate::kv::{
-    BYTES_FOLLOW_BACKUP, BackupSummary, BackupVerifier, JournalPage, JournalScope, Key, Pairs, Step,
-    StepKind, Usage, is_lock_key, owned,
+    BYTES_FOLLOW_BACKUP, BackupPair, BackupPairs, BackupSummary, BackupVerifier, JournalPage, JournalScope,
+    Key, MAX_PAIRS, Pairs, PinnedStates, Step, StepKind, Usage, is_lock_key, owned, pins_too_much,
 };
-pub use crate::mutants::Mutant;
+pub use crate::mutants::{Mutant, mutate};
+pub use crate::offline::{Examination, examine};
 pub use crate::small::{SmallMap, SmallSet, SmallSort};
-pub use crate::store::superblock::node_of_superblock;
+pub use crate::store::superblock::{SIZE as SUPERBLOCK_BYTES, node_of_superblock};
+pub use crate::store::{ReadFiles, Remark};
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 pub use crate::tls::provider;
 pub use crate::transport::SERVICE_MESSAGES;
-pub use crate::types::config::{MIN_MEMORY, options, without_cluster};
 pub use crate::types::{
     Action, Activity, Age, BUCKETS, Begun, Caller, Callers, ChainLink, Condition, Found, Hosts, Kept,
-    Latencies, Lifetime, Lookup, Lookups, Measured, PREFETCH_BATCH, Patch, TTLS, Tally, compact, counter,
-    key_in_queue, millis, revision_ceiling, whole,
+    Latencies, Lifetime, Lookup, Lookups, Measured, PREFETCH_BATCH, Patch, RangeLookup, RangeQuery, TTLS,
+    Tally, appended_from, appended_key, compact, counter, key_in_queue, millis, prefix_of_appended,
+    revision_ceiling, whole,
 };
 use crate::types::{
-    Address, Batch, BatchResult, Cause, ClientAccess, ClientSettings, ClusterId, Config, ConfigError, Error,
-    Instant, IntoBytes, KeyRange, LeaseAction, LeaseId, Limits, Op, Placeholder, Position, Redis, Refusal,
-    Settings, Status, Update, Versioned,
+    Address, Batch, BatchResult, Cause, ClusterId, ConfigError, Error, Instant, IntoBytes, KeyRange,
+    LeaseAction, LeaseId, Op, Placeholder, Position, Refusal, Status, Update, Versioned,
 };
 
 #[cfg(feature = "tls")]
@@ -106,6 +109,8 @@ extend!(BatchExt for Batch {
 
 extend!(BatchResultExt for BatchResult {
     fn value_mut(&mut self) -> &mut Option<Bytes> { &mut self.value }
+    fn holds_lock(&self) -> bool { self.holds_lock }
+    fn advised_pause(&self) -> core::time::Duration { core::time::Duration::from_millis(self.pause_ms.into()) }
 });
 
 extend!(ClientSettingsExt for ClientSettings {
@@ -187,6 +192,13 @@ extend!(RequestExt for Request {
     fn refused(&self, why: Error) -> Answer { self.refused(why) }
 });
 
+extend!(ScanExt for crate::Scan {
+    fn is_descending(&self) -> bool { self.reversed }
+    fn has_values(&self) -> bool { !self.keys_only }
+    fn lower_limit(&self) -> Option<usize> { (self.limit < MAX_PAIRS).then_some(self.limit) }
+    fn is_first_page_of_pairs(&self) -> bool { !self.count_only && self.view().is_none() && self.page_at_node().is_none() }
+});
+
 extend!(SettingsExt for Settings {
     fn follow_memory_limit(&mut self, given: &Limits) { self.follow_memory_limit(given) }
     fn apply_later(&mut self) { self.applies_later = true }
@@ -219,6 +231,7 @@ extend!(UpdateExt for Update {
 extend!(ViewExt for View {
     fn with_updates(&self, updates: &[Update], position: crate::Position) -> View { self.with_updates(updates, position) }
     fn prefetch<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.prefetch(keys) }
+    fn prefetch_expiries<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) { self.prefetch_expiries(keys) }
     fn has_lease(&self, key: &[u8]) -> bool { self.has_lease(key) }
     fn grows_by(&self, op: &Op) -> bool { self.grows_by(op) }
     fn is_absent_since(&self, key: &[u8], revision: u64) -> bool { self.is_absent_since(key, revision) }

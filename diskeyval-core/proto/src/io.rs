@@ -23,7 +23,7 @@ use crate::kv::{Backup, BackupStream, JournalPage, JournalScope, Page, Scan, Vie
 use crate::types::{
     Address, Batch, BatchResult, CloseReason, ClusterId, Command, ConnId, Damage, DialError, DialId, Error,
     Fault, Index, Instant, KeyRange, LeaseId, Lookups, MemberChange, MemoryUsage, NodeId, OpId, Outcome,
-    Position, Status, Term, Ticket, Update, Versioned,
+    Position, RangeQuery, Status, Term, Ticket, Update, Versioned,
 };
 
 /// An event that the driver reports to the engine.
@@ -251,9 +251,9 @@ pub enum Request {
         /// Why the list may be incomplete, if a name could not be resolved.
         trouble: Option<String>,
     },
-    /// Reads several keys from one state, for the transactions of remote clients.
+    /// Reads several keys and ranges from one state, for the transactions of remote clients.
     #[doc(hidden)]
-    LookUp(Vec<Bytes>, Read),
+    LookUp(Vec<Bytes>, Vec<RangeQuery>, Read),
     /// As [`Request::Lease`], and enters the queue of a lock with the lease if that is possible by the same write. Answered by
     /// [`Answer::Batched`], whose revision is the id of the lease. If the last result is not `Set`, the queue was not entered.
     #[doc(hidden)]
@@ -314,6 +314,11 @@ pub enum Read {
     #[doc(alias = "serializable")]
     #[doc(alias = "stale")]
     Local,
+    /// Reflects at least the writes up to this revision, such as that of a write which this user has made at another node. It is a
+    /// local read if this node has applied the revision, and a linearizable one otherwise. So it never waits for a revision that does
+    /// not exist.
+    #[doc(alias = "read your writes")]
+    AtLeast(u64),
 }
 
 /// An action that the driver has to perform for the engine.
@@ -601,7 +606,7 @@ pub enum Event {
         /// What it does, and why.
         what: String,
     },
-    /// Something new keeps a node with discovery from founding or joining a cluster, or from mending it.
+    /// Something new keeps a node with discovery from bootstrapping or joining a cluster, or from mending it.
     #[non_exhaustive]
     Obstacle {
         /// What it is, and what to do.

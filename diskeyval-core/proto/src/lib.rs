@@ -9,6 +9,7 @@ extern crate std;
 mod bootstrap;
 mod bounded;
 mod client;
+mod config;
 mod engine;
 mod explain;
 mod fleet;
@@ -19,9 +20,7 @@ pub mod inspect;
 pub mod internal;
 mod io;
 mod kv;
-#[cfg(not(feature = "mutants"))]
-mod mutants;
-#[cfg(feature = "mutants")]
+#[doc(hidden)]
 pub mod mutants;
 mod offline;
 mod prng;
@@ -50,6 +49,10 @@ pub mod storage {
 }
 
 pub use client::ClientEngine;
+pub use config::{
+    ClientAccess, ClientConfig, ClientSettings, Config, Discovery, Limits, MAX_CLUSTER_NAME, Peer,
+    Persistence, Redis, RedisTls, Secret, Settings, Tls, TlsFiles,
+};
 pub use engine::Engine;
 pub use explain::{Explanation, Finding, explain};
 pub use io::{
@@ -61,12 +64,10 @@ pub use prng::Seed;
 pub use store::{Record, gate};
 pub use turn::{Effects, Turn};
 pub use types::{
-    Address, BadPosition, Batch, BatchResult, Cause, CertificateStatus, Certificates, ClientAccess,
-    ClientConfig, ClientSettings, CloseReason, ClusterId, Command, Config, ConfigError, ConnId, Damage,
-    Deadline, DialError, DialId, Discovery, DiscoveryStatus, Doubt, EntryId, Error, Expect, Expiry, Fault,
-    FileName, Hindrance, Incarnation, Index, Instant, IntoBytes, KeyRange, LeaseId, Limits, MAX_CLUSTER_NAME,
-    MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberRole, MemberStatus, MemoryUsage, Metrics,
-    NodeId, Obstacle, Op, OpId, OpResult, Outcome, Peer, Persistence, Position, RaftRole, Redis, RedisTls,
-    Refusal, Secret, Settings, Standing, Status, StorageFault, Term, Ticket, Timer, Tls, TlsFiles, Update,
-    Versioned,
+    Address, BadPosition, Batch, BatchResult, Cause, CertificateStatus, Certificates, CloseReason, ClusterId,
+    Command, ConfigError, ConnId, Damage, Deadline, DialError, DialId, DiscoveryStatus, Doubt, EntryId,
+    Error, Expect, Expiry, Fault, FileName, Hindrance, Incarnation, Index, Instant, IntoBytes, KeyRange,
+    LeaseId, MAX_MEMBERS, MAX_OPERATIONS, Member, MemberChange, MemberRole, MemberStatus, MemoryUsage,
+    Metrics, NodeId, Obstacle, Op, OpId, OpResult, Outcome, Position, RaftRole, Refusal, Standing, Status,
+    StorageFault, Term, Ticket, Timer, Update, Versioned,
 };

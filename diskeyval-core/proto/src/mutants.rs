@@ -52,11 +52,10 @@ macro_rules! mutants {
     };
 }
 
-/// The mutants of the gate for new levels. They break a rule only beside a program that lacks a level, and the release before has
-/// all three. So no simulated run can find them, and `sim mutants` leaves them out. Empty this list with the next level.
+/// The mutants that no simulated run can find, so that `sim mutants` leaves them out. Those of the gate for new levels belong here
+/// whenever the release before has every level.
 #[cfg(feature = "mutants")]
-pub const WAITING: &[Mutant] =
-    &[Mutant::UpgradeWithoutLearner, Mutant::OldPeersElect, Mutant::RecordBeforeFormat];
+pub const WAITING: &[Mutant] = &[];
 
 mutants! {
     // Term, vote and elections. Missing durability only matters to nodes that restart from a disk.
@@ -153,6 +152,25 @@ mutants! {
     NoOpeningEntry, "no-opening-entry", "24", "A leader starts without an entry of its own term.";
     PreferenceIgnored, "preference-ignored", "41", "A leader never makes room for a member with a higher priority.";
     HandOverForever, "hand-over-forever", "41", "A leadership transfer has no timeout.";
+
+    // Followers of three that commit by themselves.
+    VouchesVolatile, "vouches-volatile", "12", "A leader vouches for entries before they are durable.";
+    VouchesBeforeOwnCommit, "vouches-before-own-commit", "11", "A leader vouches before an entry of its own term is committed.";
+    VouchesAmongFive, "vouches-among-five", "18c", "A leader vouches although it and one follower are no majority.";
+    VouchesToNonVoter, "vouches-to-non-voter", "36a", "A leader vouches to a learner.";
+    VouchesToOlderProgram, "vouches-to-older-program", "U1", "A leader vouches to a voter that has returned with the release before.";
+    VouchesDespiteLeases, "vouches-despite-leases", "28", "A leader vouches although it answers reads by a lease.";
+    RepeatsToNewVoter, "repeats-to-new-voter", "33", "A leader repeats what it has vouched for during a change of members.";
+    FollowerCountsVolatile, "follower-counts-volatile", "69", "A follower commits vouched entries before they are durable in its own log.";
+    StoredOutlivesTerm, "stored-outlives-term", "17b", "A follower commits by what the leader of an earlier term has vouched for.";
+    OwnAckOutlivesTerm, "own-ack-outlives-term", "17b", "A follower commits by what it has acknowledged in an earlier term.";
+    OldAckCounts, "old-ack-counts", "17b", "A follower commits by an acknowledgement that becomes durable after its term has ended.";
+    RoundIgnoresVouched, "round-ignores-vouched", "24", "The read index of a round lacks what a follower may have committed.";
+    QuestionIgnoresVouched, "question-ignores-vouched", "24b", "The read index that a follower gets at once lacks what the other may have committed.";
+    RelinkForgetsVouched, "relink-forgets-vouched", "24", "A leader forgets what it has vouched for when a link comes up.";
+    ChangeForgetsVouched, "change-forgets-vouched", "24", "A leader forgets what it has vouched for when the members change.";
+    ResetIgnoresVouched, "reset-ignores-vouched", "71", "A damaged node may reset its storage though only it and the leader may hold a vouched entry.";
+    GrantedReadIsKept, "granted-read-is-kept", "26", "A read keeps waiting for an index that the next leader lacks.";
 
     // Snapshots.
     ReleasedIsTermZero, "released-is-term-zero", "16", "A compacted entry counts as one of term zero.";
@@ -270,7 +288,7 @@ mutants! {
     GapEndsTheWatch, "gap-ends-the-watch", "W1", "A client's watch ends with an error if the keys after a gap take longer than the rest of the request.";
     TicksUnasked, "ticks-unasked", "U2", "A leader writes the time to its log though no key expires.";
     OldPeersElect, "old-peers-elect", "U3", "A candidate whose log has entries of a new level counts the votes of older programs.";
-    RecordBeforeFormat, "record-before-format", "U1", "An entry of level 2 is written before the directory has its new format.";
+    RecordBeforeFormat, "record-before-format", "U1", "An entry of a new level is written before the directory has its new format.";
 
     // Keys that expire, and leases.
     RollbackKeepsExpiry, "rollback-keeps-expiry", "B1", "A batch that has no effect changes when keys expire.";
@@ -304,6 +322,7 @@ mutants! {
     // Programs that use the store.
     LossUnnoticed, "loss-unnoticed", "90a", "A process takes a lock though its lease was lost meanwhile.";
     QueueIsIgnored, "queue-is-ignored", "90b", "A process takes a lock though others are before it in the queue.";
+    AloneWithoutCount, "alone-without-count", "90b", "A node reports that a new key is alone in the queue of a lock without counting.";
     DeletedLockIsKept, "deleted-lock-is-kept", "90h", "The holder of a lock does not notice that its key was deleted.";
     LinkFollowsAnyWriter, "link-follows-any-writer", "90l", "A leader lets a chained update follow one of another process.";
     FirstReadIsLocal, "first-read-is-local", "90m", "The function of a transaction first sees the state of its own node, however old.";
@@ -319,6 +338,17 @@ mutants! {
     MirrorIgnoresGap, "mirror-ignores-gap", "90d", "A mirror keeps its keys after a gap.";
     MirrorIsFreshAtOnce, "mirror-is-fresh-at-once", "90j", "A mirror counts as fresh since its node has answered, which may be cut off.";
     TransactionMixesStates, "transaction-mixes-states", "90k", "A transaction of a client reads each key at another revision.";
+    CountIsNotChecked, "count-is-not-checked", "R1", "A commit does not check the number of keys in the ranges that were read.";
+    RangeRevisionsAreNotChecked, "range-revisions-are-not-checked", "R1", "A commit checks only the number of keys in a range that was read.";
+    HiddenKeyIsNotChecked, "hidden-key-is-not-checked", "R1", "A commit does not check the keys of a range that its own changes hide.";
+    RangeOfAnotherState, "range-of-another-state", "R1", "A transaction of a client reads a range and a key at different revisions.";
+    SwapDropsCount, "swap-drops-count", "R1", "Beside an older program, a commit with a count is sent as a plain compare-and-set.";
+    PredictedSumIsTrusted, "predicted-sum-is-trusted", "R2", "A chained transaction relies on the sum that it expects of its predecessor's addition.";
+    RetryNamesOwnRevision, "retry-names-own-revision", "R3", "The retry of a client's append is answered with its own revision, and so with another key.";
+    AppendsShareNumber, "appends-share-number", "R3", "All appends of a batch get the number 0.";
+    CountEndIsUnauthorized, "count-end-is-unauthorized", "R4", "A client may count any range that starts with a key that it may read.";
+    AtLeastIsLocal, "at-least-is-local", "R5", "A read of at least a revision is served before that revision is applied.";
+    JumpSkipsLevelThree, "jump-skips-level-three", "R6", "A state that goes from level 2 to level 4 lacks what level 3 has added.";
     ScriptChecksNothing, "script-checks-nothing", "90f", "What a Redis script has read is not checked when it commits.";
     RedisCommitsApart, "redis-commits-apart", "90g", "Redis requests that have used the changes of others are answered although those are not committed.";
     AbsentSinceIgnoresDeletions, "absent-since-ignores-deletions", "H12", "A commit does not check whether a watched key has come and gone.";
@@ -333,7 +363,7 @@ mutants! {
     PatchKeepsChangedBytes, "patch-keeps-changed-bytes", "H17", "A patch of several edits has only the last one.";
     FoundsBesideSilence, "founds-beside-silence", "A1", "A replica founds a cluster although a listed address does not answer.";
     FoundsWithoutGrace, "founds-without-grace", "A1", "A replica founds a cluster as soon as all listed addresses are blank.";
-    FoundsWithTooFew, "founds-with-too-few", "A1", "A replica founds a cluster with fewer replicas than there shall be voters.";
+    FoundsWithTooFew, "founds-with-too-few", "A1", "A replica bootstraps a cluster with fewer replicas than there shall be voters.";
     ForgetsMetCluster, "forgets-met-cluster", "A1", "A replica forgets that it has met a cluster when the name lists other addresses.";
     FoundsWithoutInit, "founds-without-init", "I1", "A replica founds a cluster although no operator asks for one.";
     BootstrapsWithoutInit, "bootstraps-without-init", "I1", "Fixed members bootstrap although no operator asks for a cluster.";
@@ -367,6 +397,7 @@ mutants! {
     NewcomerRestartsCopies, "newcomer-restarts-copies", "V22", "Each receiver gets a new frozen state, and all others begin again with that.";
     CopyDeposesLeader, "copy-deposes-leader", "V17", "A leader yields because its copy for a new member fills its uplink.";
     DelaysOfACopyAreUrgent, "delays-of-a-copy-are-urgent", "V17", "A leader yields because its copies make round trips longer than an election timeout.";
+    FormerLeaderOutrunsItsVotes, "former-leader-outruns-its-votes", "V20", "A former leader whose copy fills its uplink gives up each term before its votes arrive.";
     CopyTeachesNoPatience, "copy-teaches-no-patience", "V20", "Each leader is lost because its copy delays its heartbeats.";
     EverySilenceIsADelay, "every-silence-is-a-delay", "V1", "A node learns patience from the silence of a leader that sends no copy.";
     WaitForASnapshotIsForgotten, "wait-for-a-snapshot-is-forgotten", "V20", "A node learns nothing from records that its snapshot has delayed.";
@@ -500,16 +531,18 @@ pub(crate) fn is(mutant: Mutant) -> bool {
 }
 
 /// Replaces a value if one of the mutants is active. It is on a line of its own after the correct rule.
+#[doc(hidden)]
+#[macro_export]
 macro_rules! mutate {
     ($value:ident, $($mutant:ident => $wrong:expr),+) => {
         $(let $value = $crate::mutants::mutated($value, $crate::mutants::Mutant::$mutant, || $wrong);)+
     };
 }
-pub(crate) use mutate;
+pub use mutate;
 
 /// Returns the correct value, or the wrong one if the mutant is active. It is a hit only if the two differ.
 #[inline]
-pub(crate) fn mutated<T: PartialEq>(right: T, mutant: Mutant, wrong: impl FnOnce() -> T) -> T {
+pub fn mutated<T: PartialEq>(right: T, mutant: Mutant, wrong: impl FnOnce() -> T) -> T {
     if !is_armed(mutant) {
         return right;
     }

@@ -1,4 +1,5 @@
-//! Describes and recovers a directory whose node does not run. Programs know this module as `storage`. A running node uses `store/`.
+//! Describes and recovers a directory whose node does not run. Programs know this module as `storage`. A
+//! running node uses `store/`.
 
 mod recover;
 
@@ -8,8 +9,8 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::io::{DiskDone, DiskError, DiskOp};
-use crate::kv::Decoder;
-use crate::store::Opening;
+use crate::kv::{NotASnapshot, Skimmer};
+use crate::store::{Opening, ReadFiles, Remark};
 use crate::types::{Damage, FileName, StorageFault};
 pub use recover::{NoRecovery, Recoverer};
 
@@ -22,43 +23,53 @@ pub struct Description {
     pub fault: Option<StorageFault>,
 }
 
+/// A [`Description`] whose lines are not made yet.
+#[derive(Debug)]
+pub struct Examination {
+    /// What each file contains, in order.
+    pub remarks: Vec<(FileName, Remark)>,
+    /// Why a node could not start from the files. [`StorageFault::Failed`] means that they could not be read.
+    pub fault: Option<StorageFault>,
+}
+
 /// Examines all files of a directory, exactly as a starting node would. Writes nothing.
 pub fn describe(files: &[(FileName, Bytes)]) -> Description {
+    let Examination { remarks, fault } = examine(&files);
+    // Bytes in memory are the same at each reading, so no line fails.
+    let lines =
+        remarks.iter().flat_map(|(file, remark)| remark.lines(&files).flatten().map(|line| (*file, line)));
+    Description { lines: lines.collect(), fault }
+}
+
+/// Works like [`describe`], but holds only one segment at a time, and none of the keys.
+pub fn examine(files: &dyn ReadFiles) -> Examination {
     let mut opening = Opening::examining();
-    let mut decoder = Decoder::default();
-    let mut fault = None;
-    let mut snapshot = false;
-    loop {
-        let ops = opening.take_ops();
-        if ops.is_empty() || fault.is_some() {
-            break;
-        }
+    let fault = check(&mut opening, files).err();
+    Examination { remarks: opening.take_descriptions(), fault }
+}
+
+fn check(opening: &mut Opening, files: &dyn ReadFiles) -> Result<(), StorageFault> {
+    let wrong = |opening: &Opening, why: NotASnapshot| opening.snapshot_is_wrong(&why.to_string());
+    let (mut skimmer, mut recalled) = (None, None);
+    while let ops @ [_, ..] = &opening.take_ops()[..] {
         for (op, what) in ops {
-            fault = fault.or_else(|| opening.done(op, read(files, &what)).err());
+            opening.done(*op, perform(files, what))?;
+            if opening.has_read_snapshot() {
+                recalled = opening.recall(files)?;
+            }
             for piece in opening.take_pieces() {
-                snapshot = true;
-                if let Err(why) = decoder.push(&piece) {
-                    fault.get_or_insert_with(|| opening.snapshot_is_wrong(&why.to_string()));
-                }
+                let skimmer = skimmer.get_or_insert_with(|| Skimmer::new(None));
+                skimmer.push(&piece).map_err(|why| wrong(opening, why))?;
             }
         }
     }
-    if fault.is_none() {
-        fault = check_state(&mut opening, snapshot.then_some(decoder)).err();
-    }
-    Description { lines: opening.take_descriptions(), fault }
-}
-
-/// Checks the snapshot and the log once everything was read.
-fn check_state(opening: &mut Opening, decoder: Option<Decoder>) -> Result<(), StorageFault> {
-    let snapshot = decoder.map(Decoder::finish).transpose();
-    let snapshot = snapshot.map_err(|why| opening.snapshot_is_wrong(&why.to_string()))?;
+    let snapshot = skimmer.map(Skimmer::finish).transpose().map_err(|why| wrong(opening, why))?;
     if let Some(read) = &snapshot {
-        opening.describe_snapshot(alloc::format!("{} keys, up to {}", read.machine.keys(), read.last));
+        opening.describe_snapshot(alloc::format!("{} keys, up to {}", read.keys, read.last));
     }
-    let Some(mut kept) = opening.take_recalled() else { return Ok(()) };
-    let after = snapshot.map(|snapshot| (snapshot.last, snapshot.genesis.cluster));
-    let mut log = kept.take_log(after).map_err(|what| opening.log_is_wrong(what))?;
+    let Some(mut recalled) = recalled else { return Ok(()) };
+    let after = snapshot.map(|snapshot| (snapshot.last, snapshot.cluster));
+    let mut log = recalled.take_log(after).map_err(|what| opening.log_is_wrong(what))?;
     log.try_for_each(|entry| entry.map(drop))
         .map_err(|what| opening.log_is_wrong(&alloc::format!("an entry that {what}")))
 }
@@ -73,17 +84,23 @@ impl Description {
     }
 }
 
-fn read(files: &[(FileName, Bytes)], op: &DiskOp) -> Result<DiskDone, DiskError> {
+fn perform(files: &dyn ReadFiles, op: &DiskOp) -> Result<DiskDone, DiskError> {
     match op {
-        DiskOp::List => {
-            Ok(DiskDone::Listed(files.iter().map(|(file, bytes)| (*file, bytes.len() as u64)).collect()))
-        }
-        DiskOp::Read { file, at, len } => {
-            let (_, bytes) = files.iter().find(|(name, _)| name == file).ok_or(DiskError::Missing)?;
-            let from = usize::try_from(*at).unwrap_or(usize::MAX).min(bytes.len());
-            Ok(DiskDone::Read(bytes.slice(from..from.saturating_add(*len).min(bytes.len()))))
-        }
+        DiskOp::List => Ok(DiskDone::Listed(files.list())),
+        DiskOp::Read { file, at, len } => files.read(*file, *at, *len).map(DiskDone::Read),
         // An examination requests nothing else.
         _ => Err(DiskError::Failed("nothing is written here".into())),
+    }
+}
+
+impl ReadFiles for &[(FileName, Bytes)] {
+    fn list(&self) -> Vec<(FileName, u64)> {
+        self.iter().map(|(file, bytes)| (*file, bytes.len() as u64)).collect()
+    }
+
+    fn read(&self, file: FileName, at: u64, len: usize) -> Result<Bytes, DiskError> {
+        let (_, bytes) = self.iter().find(|(name, _)| *name == file).ok_or(DiskError::Missing)?;
+        let from = usize::try_from(at).unwrap_or(usize::MAX).min(bytes.len());
+        Ok(bytes.slice(from..from.saturating_add(len).min(bytes.len())))
     }
 }

@@ -5,8 +5,8 @@
 //!       └─▶ FullRecorder ────▶ every input since the start ──▶ Replay: engine, rules, script ──▶ diskeyval replay
 //! ```
 //!
-//! Nothing here uses a file, a thread or a clock: `host` does that for the adapters. `docs/formats.md` in the repository
-//! describes both formats.
+//! Nothing here uses a file, a thread or a clock: `host` does that for the adapters. `docs/internals/formats.md` in the
+//! repository describes both formats.
 
 mod digest;
 mod file;

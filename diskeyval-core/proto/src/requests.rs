@@ -25,13 +25,14 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use crate::config::{Limits, Settings};
 use crate::io::{Answer, Request};
 use crate::kv::{Decision, Machine};
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::WriteRejection;
 use crate::types::{
-    Asker, Batch, Command, Content, Doubt, Error, Index, Instant, Limits, Metrics, NodeId, Owner, Refusal,
-    SessionId, Settings, Term, Write, WriteResult, earlier,
+    Asker, Batch, Command, Content, Doubt, Error, Index, Instant, Metrics, NodeId, Owner, Refusal, SessionId,
+    Term, Write, WriteResult, earlier,
 };
 pub(crate) use admin::{AdminAction, AdminError, AdminRequests, check_voters};
 pub(crate) use kept_results::FOR_LEASES;
@@ -41,7 +42,7 @@ use overload::SendWindow;
 pub(crate) use reads::Wanted;
 use reads::{PendingRead, Reads};
 use send_queue::SendQueue;
-pub(crate) use sizes::{check_part, check_size};
+pub(crate) use sizes::{check_bounds, check_part, check_size};
 pub(crate) use watches::{PendingWatch, Watches};
 
 #[derive(Clone, Debug, Hash)]
@@ -291,6 +292,10 @@ impl PendingRequests {
             *asked = false;
         }
         self.reads.repeat_request();
+        // Without a leader to ask, a read may still reach the index that it has.
+        if self.route.is_some() {
+            self.reads.repeat_granted();
+        }
     }
 
     pub(crate) fn route(&self) -> Option<&Route> {
@@ -646,6 +651,12 @@ impl PendingRequests {
         (self.pending_writes, self.pending_bytes, self.reads.len())
     }
 
+    /// Returns the highest index that a read waits for.
+    #[cfg(any(test, feature = "inspect"))]
+    pub(crate) fn highest_read_index(&self) -> Option<Index> {
+        self.reads.highest_granted()
+    }
+
     /// Refuses a request before anything is done for it.
     pub(crate) fn refuse(&mut self, ticket: impl Into<Asker>, request: &Request, why: impl Into<Error>) {
         if matches!(request, Request::Write(_) | Request::Batch(_)) {
@@ -666,7 +677,8 @@ impl PendingRequests {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{Config, Ticket};
+    use crate::config::Config;
+    use crate::types::Ticket;
 
     pub(super) fn at(seconds: u64) -> Instant {
         Instant::ZERO + Duration::from_secs(seconds)

@@ -225,6 +225,9 @@ pub(crate) fn run_command(world: &mut World, line: &str) {
         ["get", node, key] => world.get(node, key, Read::Linearizable),
         ["getlease", node, key] => world.get(node, key, Read::Lease),
         ["getlocal", node, key] => world.get(node, key, Read::Local),
+        ["getatleast", node, key, revision] => {
+            world.get(node, key, Read::AtLeast(revision.parse().expect("a revision")))
+        }
         // Requests a snapshot of the current state.
         ["snapshot", node] => world.snapshot(node),
         // Requests a leadership transfer; `-` means the most up-to-date node.

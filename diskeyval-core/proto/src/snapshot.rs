@@ -3,6 +3,9 @@
 //!
 //! A received snapshot replaces state and log only after it is complete, verified and durable, and only if
 //! it is newer than what is committed here.
+//!
+//! A transfer belongs to the term of its leader. For a former leader to finish it, every member would have to
+//! keep the log after that state.
 
 mod allowance;
 mod catch_up;
@@ -14,11 +17,12 @@ mod outgoing;
 use alloc::string::String;
 use core::time::Duration;
 
+use crate::config::{Limits, Settings};
 use crate::io::Answer;
 use crate::kv::{Machine, Snapshot};
 use crate::raft::{Base, Raft, SnapshotMessage};
 use crate::requests::PendingRequests;
-use crate::types::{Asker, CloseReason, Deadline, Index, Instant, Limits, NodeId, Refusal, Settings, Timer};
+use crate::types::{Asker, CloseReason, Deadline, Index, Instant, NodeId, Refusal, Timer};
 pub(crate) use allowance::Allowance;
 use catch_up::CatchUps;
 use compaction::Compaction;
@@ -98,7 +102,8 @@ impl Snapshots {
         if !self.frozen.has_lost_log {
             return None;
         }
-        let trouble = "writes have filled the log while a replica was copying the data, so the copy begins again: lower the load, or raise `logBytes`";
+        let trouble = "writes have filled the log while a replica was copying the data, so the copy begins \
+                       again: lower the load, or raise `logBytes`";
         Some(trouble.into())
     }
 
@@ -174,7 +179,8 @@ impl Snapshots {
     }
 
     /// Handles a message about a snapshot. Returns `true` if the state was replaced. An error means that
-    /// the sender of the last message violated the protocol. `has_observer_transfers` is as in [`Snapshots::finish`].
+    /// the sender of the last message violated the protocol. `has_observer_transfers` is as in
+    /// [`Snapshots::finish`].
     pub(crate) fn receive_message(
         &mut self,
         message: SnapshotMessage,
@@ -209,8 +215,8 @@ impl Snapshots {
         self.installing.as_ref().is_some_and(|installing| installing.last.index >= snapshot.last.index)
     }
 
-    /// Installs the snapshot that an observer has got from a member, unless it has nothing new. Returns `true` if that has already
-    /// replaced the state.
+    /// Installs the snapshot that an observer has got from a member, unless it has nothing new. Returns
+    /// `true` if that has already replaced the state.
     pub(crate) fn install_for_observer(
         &mut self,
         snapshot: Snapshot,
@@ -273,8 +279,8 @@ impl Snapshots {
         self.finish_install(raft, kv)
     }
 
-    /// Compacts the log, and answers expired requests for snapshots. With `has_observer_transfers`, an observer is
-    /// receiving the frozen state.
+    /// Compacts the log, and answers expired requests for snapshots. With `has_observer_transfers`, an
+    /// observer is receiving the frozen state.
     pub(crate) fn finish(
         &mut self,
         has_observer_transfers: bool,

@@ -3,12 +3,12 @@
 use alloc::borrow::Cow;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::Write;
 
 /// Escapes bytes as text without line breaks and control characters. Different bytes give different text.
 ///
-/// UTF-8 text is unchanged, except for these: a backslash becomes `\\`; a line feed, carriage return and tab become `\n`, `\r`
-/// and `\t`; each byte of other control characters, of those that reorder text (such as U+202E), and of invalid UTF-8, becomes `\xNN`.
+/// UTF-8 text is unchanged, except for these: a backslash becomes `\\`; a line feed, carriage return and tab
+/// become `\n`, `\r` and `\t`; each byte of other control characters, of those that reorder text (such as
+/// U+202E), and of invalid UTF-8, becomes `\xNN`.
 pub fn escape(bytes: &[u8]) -> String {
     let mut shown = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {
@@ -30,10 +30,11 @@ pub fn one_line(message: &str) -> String {
     shown
 }
 
-/// Returns bytes as a string for formats with escapes of their own, such as JSON. Different bytes give different strings.
+/// Returns bytes as a string for formats with escapes of their own, such as JSON. Different bytes give
+/// different strings.
 ///
-/// UTF-8 text is unchanged. Invalid UTF-8 is escaped like [`escape`] does, which always gives a `\x`. So text that contains `\x`
-/// is escaped as well: otherwise it could not be told apart.
+/// UTF-8 text is unchanged. Invalid UTF-8 is escaped like [`escape`] does, which always gives a `\x`. So text
+/// that contains `\x` is escaped as well: otherwise it could not be told apart.
 pub fn name(bytes: &[u8]) -> Cow<'_, str> {
     match str::from_utf8(bytes) {
         Ok(text) if !text.contains("\\x") => Cow::Borrowed(text),
@@ -75,8 +76,9 @@ pub fn breaks_line(char: char) -> bool {
     char.is_control() || matches!(char, '\u{2028}' | '\u{2029}')
 }
 
-/// Returns `true` for a character that breaks a line, or that makes a terminal show other text in another order (an embedding, override or
-/// isolate). With such a character, one key can look like another. Marks such as U+200F are ordinary in Hebrew and Arabic, and act only as a letter does.
+/// Returns `true` for a character that breaks a line, or that makes a terminal show other text in another
+/// order (an embedding, override or isolate). With such a character, one key can look like another. Marks
+/// such as U+200F are ordinary in Hebrew and Arabic, and act only as a letter does.
 pub(crate) fn needs_escape(char: char) -> bool {
     breaks_line(char) || matches!(char, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
@@ -93,8 +95,10 @@ fn push(shown: &mut String, char: char) {
 
 fn hex(shown: &mut String, bytes: &[u8]) {
     for byte in bytes {
-        // Writing to a string cannot fail.
-        let _ = write!(shown, "\\x{byte:02x}");
+        shown.push_str("\\x");
+        for half in [byte >> 4, byte & 15] {
+            shown.push(char::from(b"0123456789abcdef"[usize::from(half)]));
+        }
     }
 }
 

@@ -35,9 +35,10 @@ use rustls::{
     PeerIncompatible, RootCertStore, SignatureScheme,
 };
 
+use crate::config::Tls;
 use crate::identity::{Identity, IdentityError, of_certificate};
 use crate::small::SmallMap;
-use crate::types::{Certificates, ConfigError, NodeId, Tls};
+use crate::types::{Certificates, ConfigError, NodeId};
 
 mod explain;
 mod own;
@@ -88,7 +89,8 @@ pub fn peer_identity(session: &CommonState) -> Result<Identity, Error> {
     }
 }
 
-/// TLS settings of a node or client. Created once from PEM text, it provides the configuration of every connection.
+/// TLS settings of a node or client. Created once from PEM text, it provides the configuration of every
+/// connection.
 #[derive(Clone)]
 pub struct Policy {
     own: Identity,
@@ -177,7 +179,8 @@ impl Policy {
         }
     }
 
-    /// Returns when the certificates of a peer expire, which this policy has just accepted. Uses the wall clock.
+    /// Returns when the certificates of a peer expire, which this policy has just accepted. Uses the wall
+    /// clock.
     pub fn end_of(&self, who: Identity, certificates: &[CertificateDer<'_>]) -> Option<ChainEnd> {
         self.dialler.end_of(who, certificates, UnixTime::now().as_secs())
     }

@@ -4,6 +4,14 @@
 //! The transport contains no consensus. Every message that it delivers came over the current link to a
 //! member, and the certificate of that link names the sender. After a link is replaced, nothing from the
 //! old one is delivered.
+//!
+//! A connection to a node ends in one of three ways:
+//!
+//! | When | Function |
+//! |---|---|
+//! | this node does not want a new connection | `refuse`; there is no link yet |
+//! | this node ends a link | `close`, or `close_without_goodbye`; then `remove_link` |
+//! | the adapter reports the end | `closed`; then `remove_link` |
 
 #[cfg(any(test, feature = "record"))]
 mod client_tag;
@@ -36,6 +44,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use xxhash_rust::xxh3::Xxh3;
 
+use crate::config::{Limits, Settings};
 use crate::identity::Identity;
 use crate::io::{Effect, Event, Origin};
 use crate::mutants::{Mutant, is, mutate};
@@ -44,7 +53,7 @@ use crate::raft::{Outgoing, Received};
 use crate::small::{SmallMap, SmallSort};
 use crate::types::{
     Address, CloseReason, ClusterId, ConnId, Deadline, DialError, DialId, EntryId, Incarnation, Index,
-    Instant, Limits, MAX_KNOWN, Membership, Metrics, NodeId, Settings,
+    Instant, MAX_KNOWN, Membership, Metrics, NodeId,
 };
 
 use crate::fleet::replicas::Replicas;
@@ -94,7 +103,8 @@ pub(crate) struct Transport {
     next_dial: u64,
     /// The reason why this node neither dials nor accepts connections yet.
     not_ready: Option<CloseReason>,
-    /// This node is an observer that its log does not name. It dials no members: they dial it if it becomes one.
+    /// This node is an observer that its log does not name. It dials no members: they dial it if it becomes
+    /// one.
     is_outside: bool,
     /// The leader reports that this node lost entries that it had acknowledged.
     pub(crate) has_lost_entries: bool,
@@ -110,6 +120,8 @@ pub(crate) struct Transport {
     prng: Prng,
     timeouts: Timeouts,
     limits: Limits,
+    /// The bytes that were sent to nodes and received from them, in all.
+    pub(crate) traffic: u64,
     pub(crate) metrics: Metrics,
 }
 
@@ -148,11 +160,24 @@ struct Peer {
     reported: Option<String>,
 }
 
+impl Peer {
+    /// Returns the pause before the next dial, and doubles the one after it.
+    fn next_pause(&mut self, prng: &mut Prng) -> Duration {
+        // It is random, so that nodes which lose a peer together do not dial it together.
+        let pause = prng.once_to_twice(self.back_off);
+        self.back_off = (self.back_off * 2).min(MAX_BACK_OFF);
+        pause
+    }
+}
+
+/// The attempt of this node to connect to a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Dial {
     /// Dial at this time if there is no link by then.
     At(Instant),
+    /// The adapter is connecting.
     Asked(DialId),
+    /// The connection is open, and its handshake is not complete.
     Open(ConnId),
 }
 
@@ -184,7 +209,8 @@ pub(crate) enum Delivery {
     UpDamaged(NodeId),
     Down {
         peer: NodeId,
-        /// The peer has stopped, or the connection has ended without a goodbye and this node did not close it.
+        /// The peer has stopped, or the connection has ended without a goodbye and this node did not close
+        /// it.
         is_broken: bool,
     },
     /// A peer reports that another incarnation of this node is admitted.
@@ -252,6 +278,7 @@ impl Transport {
             prng,
             timeouts: Timeouts { rpc: settings.rpc_timeout, election: settings.election_timeout },
             limits: settings.limits.clone(),
+            traffic: 0,
             metrics: Metrics::default(),
         }
     }
@@ -305,7 +332,7 @@ impl Transport {
         let others: Vec<(ConnId, ClusterId)> =
             self.links.iter().filter_map(|(conn, link)| Some((*conn, other(link)?))).collect();
         for (conn, theirs) in others {
-            self.shut(conn, CloseReason::OtherCluster { theirs, ours: cluster }, true);
+            self.close(conn, CloseReason::OtherCluster { theirs, ours: cluster });
         }
     }
 
@@ -325,8 +352,9 @@ impl Transport {
             self.links.iter().filter(|(_, link)| is_old(link)).map(|(conn, _)| *conn).collect();
         for conn in old {
             let theirs = self.links.get(&conn).and_then(Link::partner).map_or(0, |partner| partner.version);
-            self.shut(conn, CloseReason::Version { theirs: (VERSIONS.0, theirs) }, true);
+            self.close(conn, CloseReason::Version { theirs: (VERSIONS.0, theirs) });
         }
+        self.close_old_observers();
     }
 
     /// Sets the members from an applied entry.
@@ -337,12 +365,15 @@ impl Transport {
         self.members.apply(at, members);
     }
 
+    /// Takes a connection whose TLS handshake is complete. `who` is the name in its certificate.
     pub(crate) fn opened(&mut self, conn: ConnId, who: Identity, origin: Origin) {
         self.idle = None;
         if let Some(why) = self.not_ready.clone() {
             return self.refuse_quietly(conn, why);
         }
-        if matches!(origin, Origin::Dialled(dial) if self.probe_opened(conn, &who, dial)) {
+        if let Origin::Dialled(dial) = origin
+            && self.probe_opened(conn, &who, dial)
+        {
             return;
         }
         if let (Identity::Client(name), Origin::Accepted) = (&who, origin) {
@@ -375,6 +406,7 @@ impl Transport {
             return;
         }
         let mut link = Link::new(id, dialled, self.now);
+        // The node that has dialled speaks first.
         if dialled {
             wire::write_hello(&mut link.out, self.hello.clone());
             link.seated_then = self.hello.seated;
@@ -384,14 +416,19 @@ impl Transport {
 
     /// Returns the reason to refuse an inbound connection of a node if there are already too many.
     fn is_crowded(&self, who: &NodeId) -> Option<CloseReason> {
-        let (of_all, of_one) = (self.limits.max_strangers, self.limits.max_per_identity);
-        let many = (self.unfinished_handshakes() >= of_all, self.inbound_from(who) >= of_one);
-        mutate!(many, StrangersUnbounded => (false, many.1), OneIsACrowd => (many.0, false));
-        match many {
-            (true, _) => Some(CloseReason::Crowded { limit: of_all }),
-            (false, true) => Some(CloseReason::CrowdedByOne { limit: of_one }),
-            (false, false) => None,
+        let Limits { max_strangers, max_per_identity, .. } = self.limits;
+        let has_too_many = self.unfinished_handshakes() >= max_strangers;
+        mutate!(has_too_many, StrangersUnbounded => false);
+        if has_too_many {
+            return Some(CloseReason::Crowded { limit: max_strangers });
         }
+        // Otherwise one certificate could take all places, and keep the other members out.
+        let has_too_many_of_one = self.inbound_from(who) >= max_per_identity;
+        mutate!(has_too_many_of_one, OneIsACrowd => false);
+        if has_too_many_of_one {
+            return Some(CloseReason::CrowdedByOne { limit: max_per_identity });
+        }
+        None
     }
 
     /// Returns the number of inbound connections without a completed handshake.
@@ -404,19 +441,19 @@ impl Transport {
         self.links.values().filter(|link| link.who == *who && !link.dialled_by_us).count()
     }
 
+    /// Takes the adapter's report that a dial has failed, and plans the next one.
     pub(crate) fn dial_failed(&mut self, dial: DialId, why: DialError) {
         let found = self.peers.iter_mut().find(|(_, peer)| peer.dial == Dial::Asked(dial));
         let Some((id, peer)) = found else { return self.probe_failed(dial, &why) };
         self.idle = None;
         self.metrics.dials_failed += 1;
         peer.dials.failed();
-        peer.dial = Dial::At(self.now + self.prng.once_to_twice(peer.back_off));
-        peer.back_off = (peer.back_off * 2).min(MAX_BACK_OFF);
+        peer.dial = Dial::At(self.now + peer.next_pause(&mut self.prng));
         if is(Mutant::NeverBacksOff) {
             peer.back_off = MIN_BACK_OFF;
         }
         let text = why.to_string();
-        let known = peer.trouble.as_ref() == Some(&text);
+        let is_reported = peer.trouble.as_ref() == Some(&text);
         if peer.link.is_none() {
             peer.trouble = Some(text);
             // The last answer stays valid: the node may just be restarting.
@@ -429,14 +466,16 @@ impl Transport {
                 };
             }
         }
-        if !known {
+        if !is_reported {
             let peer = id.clone();
             self.event(Event::Unreachable { peer, why });
         }
     }
 
+    /// Takes bytes from a connection, and handles each frame that they complete.
     pub(crate) fn received(&mut self, conn: ConnId, bytes: Bytes) {
         let Some(link) = self.links.get_mut(&conn) else { return self.client_received(conn, bytes) };
+        self.traffic += bytes.len() as u64;
         link.push(bytes, self.now);
         // A frame may close or replace the link.
         while let Some(link) = self.links.get_mut(&conn) {
@@ -450,36 +489,58 @@ impl Transport {
             };
             if let Err(why) = result {
                 self.metrics.links_refused += 1;
-                self.shut(conn, why, true);
+                self.close(conn, why);
             }
         }
     }
 
+    /// Takes the adapter's report that this many bytes have left.
     pub(crate) fn drained(&mut self, conn: ConnId, bytes: usize) {
         match self.links.get_mut(&conn) {
-            Some(link) => link.drained(bytes, self.now),
+            Some(link) => {
+                self.traffic += bytes as u64;
+                link.drained(bytes, self.now);
+            }
             None => self.clients.drained(conn, bytes, self.now),
         }
     }
 
+    /// Takes the adapter's report that a connection has ended.
     pub(crate) fn closed(&mut self, conn: ConnId, why: CloseReason) {
+        // The connection is that of a client or of a node. Each call ignores the other kind.
         self.client_closed(conn);
-        self.forget(conn, why);
+        self.remove_link(conn, why);
     }
 
-    /// Closes a connection, with a goodbye message if requested.
-    fn shut(&mut self, conn: ConnId, why: CloseReason, say_goodbye: bool) {
-        if let Some(link) = self.links.get_mut(&conn) {
-            if let (true, CloseReason::Removed, Some((by, _))) = (say_goodbye, &why, &self.members.applied) {
-                wire::write_removed(&mut link.out, *by);
-            }
-            if say_goodbye {
-                wire::write_goodbye(&mut link.out, &why.to_string());
-            }
-            self.send_queued(conn);
-            self.effects.push_back(Effect::Close { conn, why: why.clone() });
+    /// Closes the link to a member that has sent something invalid.
+    pub(crate) fn close_after_bad_message(&mut self, peer: &NodeId, why: CloseReason) {
+        if let Some(conn) = self.peers.get(peer).and_then(|peer| peer.link) {
+            self.metrics.links_refused += 1;
+            self.close(conn, why);
         }
-        self.forget(conn, why);
+    }
+
+    /// Closes a link, and tells the other end why.
+    fn close(&mut self, conn: ConnId, why: CloseReason) {
+        let Some(link) = self.links.get_mut(&conn) else { return };
+        // A removed node needs the index, too: it may have been added again by a later entry.
+        if why == CloseReason::Removed
+            && let Some((by, _)) = &self.members.applied
+        {
+            wire::write_removed(&mut link.out, *by);
+        }
+        wire::write_goodbye(&mut link.out, &why.to_string());
+        self.close_without_goodbye(conn, why);
+    }
+
+    /// Closes a link whose other end needs no reason, or would not read it. What is queued is still sent.
+    fn close_without_goodbye(&mut self, conn: ConnId, why: CloseReason) {
+        if !self.links.contains_key(&conn) {
+            return;
+        }
+        self.send_queued(conn);
+        self.effects.push_back(Effect::Close { conn, why: why.clone() });
+        self.remove_link(conn, why);
     }
 
     /// Sends what is queued on a connection before anything on other connections.
@@ -489,12 +550,13 @@ impl Transport {
         self.effects.push_back(Effect::Send { conn, bytes });
     }
 
-    /// Refuses a connection before the handshake.
+    /// Closes a new connection that has no link yet, tells the other end why, and reports it.
     fn refuse(&mut self, conn: ConnId, who: Identity, why: CloseReason) {
         self.refuse_quietly(conn, why.clone());
         self.report_refusal(who, why);
     }
 
+    /// Refuses a connection without a report, because nothing is wrong with its other end.
     fn refuse_quietly(&mut self, conn: ConnId, why: CloseReason) {
         let mut out = bytes::BytesMut::new();
         wire::write_goodbye(&mut out, &why.to_string());
@@ -504,22 +566,22 @@ impl Transport {
 
     /// Reports a refused connection. A node that tries again and again is reported once.
     fn report_refusal(&mut self, who: Identity, why: CloseReason) {
-        let reported_refusals = (who.clone(), why.clone());
-        if self.reported_refusals.len() < MAX_KNOWN && !self.reported_refusals.contains(&reported_refusals) {
-            self.reported_refusals.push(reported_refusals);
+        let refusal = (who.clone(), why.clone());
+        if self.reported_refusals.len() < MAX_KNOWN && !self.reported_refusals.contains(&refusal) {
+            self.reported_refusals.push(refusal);
             self.event(Event::LinkDown { peer: who, why });
         }
     }
 
-    fn forget(&mut self, conn: ConnId, why: CloseReason) {
+    /// Removes the link of a connection that has ended, whichever end has closed it. Plans the next dial, and
+    /// notifies the engine if the peer was reachable over this link.
+    fn remove_link(&mut self, conn: ConnId, why: CloseReason) {
         let Some(link) = self.links.remove(&conn) else { return };
         self.idle = None;
         if let Phase::AwaitProbe { dial, said } = link.phase {
             return self.probe_closed(dial, link.who, said, &why);
         }
-        let is_link = |other: &Link| !matches!(other.phase, Phase::AwaitProbe { .. });
-        let is_same = |other: &Link| other.who == link.who && is_link(other);
-        let has_other_link = self.links.values().any(is_same);
+        let has_other_link = self.has_link_or_handshake(&link.who);
         mutate!(has_other_link, GuestGoesWithNamesake => false);
         let Some(peer) = self.peers.get_mut(&link.who) else {
             // A failed connection of a non-member is not reported, unless an operator has to act: another
@@ -529,8 +591,13 @@ impl Transport {
             }
             return;
         };
+
+        // If neither holds, the peer had dialled, and this never became its link. That delays no dial of
+        // ours.
         let was_up = peer.link == Some(conn);
-        if peer.dial == Dial::Open(conn) && why != CloseReason::Replaced {
+        let was_our_attempt = peer.dial == Dial::Open(conn);
+        // An attempt that has only lost against another connection says nothing against the address.
+        if was_our_attempt && why != CloseReason::Replaced {
             peer.dials.failed();
         }
         if was_up && self.now.since(link.established_at) >= self.timeouts.rpc {
@@ -538,54 +605,58 @@ impl Transport {
             peer.back_off = MIN_BACK_OFF;
             peer.reported = None;
         }
-        if peer.dial == Dial::Open(conn) || was_up {
-            let pause = self.prng.once_to_twice(peer.back_off);
-            peer.back_off = (peer.back_off * 2).min(MAX_BACK_OFF);
+        if was_up || was_our_attempt {
+            let pause = peer.next_pause(&mut self.prng);
+            // The adapter still owes the result of a dial that was asked for.
             if !matches!(peer.dial, Dial::Asked(_)) {
                 peer.dial = Dial::At(self.now + pause);
             }
         }
+
         if was_up {
             peer.link = None;
             self.metrics.links_down += 1;
-            let is_broken = matches!(why, CloseReason::Broken(_))
-                || matches!(&why, CloseReason::Goodbye(text) if *text == CloseReason::Stopping.to_string());
+            let is_broken = match &why {
+                CloseReason::Broken(_) => true,
+                CloseReason::Goodbye(text) => *text == CloseReason::Stopping.to_string(),
+                _ => false,
+            };
             self.delivered.push_back(Delivery::Down { peer: link.who.clone(), is_broken });
         }
-        let is_replaced = why == CloseReason::Replaced;
+        // A provisional peer is known only while it is connected. Another handshake may still need its entry.
         if peer.is_provisional && peer.link.is_none() && !has_other_link {
             self.peers.remove(&link.who);
-            if !is_replaced {
-                self.event(Event::LinkDown { peer: Identity::Node(link.who), why });
-            }
-            return;
         }
-        if is_replaced {
-            return;
-        }
-        let text = why.to_string();
-        if peer.link.is_none() {
-            peer.trouble = Some(text.clone());
-        }
-        if peer.reported.as_ref() != Some(&text) {
-            peer.reported = Some(text);
-            self.event(Event::LinkDown { peer: Identity::Node(link.who), why });
+        // A replaced link has a successor, so an operator has nothing to learn.
+        if why != CloseReason::Replaced {
+            self.report_link_down(link.who, why);
         }
     }
 
-    /// Closes the link to a member because of a message that it sent.
-    pub(crate) fn cut(&mut self, peer: &NodeId, why: CloseReason) {
-        if let Some(conn) = self.peers.get(peer).and_then(|peer| peer.link) {
-            self.metrics.links_refused += 1;
-            self.shut(conn, why, true);
+    /// Returns `true` if any connection but a probe leads to a node.
+    fn has_link_or_handshake(&self, who: &NodeId) -> bool {
+        self.links.values().any(|link| link.who == *who && !matches!(link.phase, Phase::AwaitProbe { .. }))
+    }
+
+    /// Reports why a connection to a peer has ended, in the status and as an event.
+    fn report_link_down(&mut self, who: NodeId, why: CloseReason) {
+        self.set_trouble(&who, &why);
+        if let Some(peer) = self.peers.get_mut(&who) {
+            // A peer that fails in the same way at each dial would fill the log.
+            let text = why.to_string();
+            if peer.reported.as_ref() == Some(&text) {
+                return;
+            }
+            peer.reported = Some(text);
         }
+        self.event(Event::LinkDown { peer: Identity::Node(who), why });
     }
 
     /// Closes all connections and stops dialling.
     pub(crate) fn stop(&mut self) {
         let conns: Vec<ConnId> = self.links.keys().copied().collect();
         for conn in conns {
-            self.shut(conn, CloseReason::Stopping, true);
+            self.close(conn, CloseReason::Stopping);
         }
         self.redirect_clients(None);
         self.serve_clients(Some(CloseReason::Stopping));
@@ -610,20 +681,18 @@ impl Transport {
 
     /// Queues a request or an answer for a member. Returns `false` if there is no link.
     pub(crate) fn send_service(&mut self, to: &NodeId, service: Service, payload: &[u8]) -> bool {
-        match self.link_for_service(to, &service) {
-            Some(link) => {
-                wire::write_service(&mut link.out, service, payload);
-                true
-            }
-            None => false,
-        }
+        let Some(link) = self.link_for_service(to, &service) else { return false };
+        wire::write_service(&mut link.out, service, payload);
+        true
     }
 
     /// Queues a message for each linked member.
     pub(crate) fn send_to_all(&mut self, service: impl Fn() -> Service) {
         let linked: Vec<NodeId> =
             self.peers.iter().filter(|(_, peer)| self.takes_part(peer)).map(|(id, _)| id.clone()).collect();
-        linked.iter().for_each(|peer| _ = self.send_service(peer, service(), &[]));
+        for peer in &linked {
+            self.send_service(peer, service(), &[]);
+        }
     }
 
     fn link_to(&mut self, to: &NodeId) -> Option<&mut Link> {
@@ -662,7 +731,7 @@ impl Transport {
         }
         for conn in stuck {
             self.metrics.links_not_reading += 1;
-            self.shut(conn, CloseReason::NotReading, false);
+            self.close_without_goodbye(conn, CloseReason::NotReading);
             effects.append(&mut self.effects);
         }
     }
@@ -675,6 +744,8 @@ impl Transport {
         self.effects.push_back(Effect::Event(event));
     }
 
+    /// Notes for the status why a peer has no link. While it has one, a failed second connection is no
+    /// trouble.
     fn set_trouble(&mut self, id: &NodeId, why: &CloseReason) {
         if let Some(peer) = self.peers.get_mut(id).filter(|peer| peer.link.is_none()) {
             peer.trouble = Some(why.to_string());
@@ -685,14 +756,19 @@ impl Transport {
 /// Returns a hash of the ids of the initial members, without their addresses. `None` if this node joins an
 /// existing cluster.
 pub(crate) fn initial_members(settings: &Settings) -> Option<u64> {
+    if settings.joins {
+        return None;
+    }
     let mut ids: Vec<&str> = settings.peers.iter().map(|(id, _)| id.as_str()).collect();
     // With discovery the list is empty, as it is for no other node.
-    ids.extend(settings.discovery.is_none().then(|| settings.node_id.as_str()));
+    if settings.discovery.is_none() {
+        ids.push(settings.node_id.as_str());
+    }
     ids.small_sort();
     let mut hash = Xxh3::new();
     for id in ids {
         hash.update(id.as_bytes());
         hash.update(&[0]);
     }
-    (!settings.joins).then(|| hash.digest())
+    Some(hash.digest())
 }

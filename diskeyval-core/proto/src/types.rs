@@ -1,11 +1,11 @@
-//! Plain data that all parts share: names, ids, errors, log entries, configuration and status.
+//! Plain data that all parts share: names, ids, addresses, errors, log entries and status.
 
 mod activity;
+mod address;
 mod batch;
 mod callers;
 mod command;
 mod compact;
-pub(crate) mod config;
 pub(crate) mod entry;
 pub(crate) mod error;
 mod expiry;
@@ -31,10 +31,12 @@ mod update;
 mod version;
 
 pub use activity::Activity;
+pub use address::Address;
 #[cfg(any(test, feature = "record"))]
 pub(crate) use batch::BatchParts;
 pub use batch::{
     Action, Batch, BatchResult, ChainLink, Condition, Kept, MAX_OPERATIONS, Op, OpResult, Patch,
+    appended_from, appended_key, prefix_of_appended,
 };
 pub(crate) use batch::{
     ClientKey, ClientNumber, ClientWrite, LeaseAction, Operations, Placeholder, WriteResult,
@@ -43,13 +45,7 @@ pub use callers::{Caller, Callers, Tally};
 pub use command::{Command, Expect, Outcome, Versioned, counter};
 pub use compact::{PREFETCH_BATCH, compact};
 pub(crate) use compact::{make_room, prefetch};
-pub use config::{
-    Address, ClientAccess, ClientConfig, ClientSettings, Config, Discovery, Limits, MAX_CLUSTER_NAME,
-    MAX_MEMBERS, Peer, Persistence, Redis, RedisTls, Secret, Settings, Tls, TlsFiles,
-};
-pub(crate) use config::{CLUSTER_OF_ALONE, ID_OF_ALONE, MAX_BATCH, MAX_FRAME, StorageKind};
-pub(crate) use config::{SILENT_GRACE_FACTOR, default_handover, is_machine, is_zone};
-pub(crate) use entry::{Content, Entry, Genesis, Owner, Payload, SessionId, Write};
+pub(crate) use entry::{Content, Entry, Genesis, Owner, Payload, SessionId, StorageKind, Write};
 pub use error::{
     CloseReason, ConfigError, Damage, DialError, Doubt, Error, Fault, Hindrance, Obstacle, Refusal,
     StorageFault,
@@ -57,7 +53,7 @@ pub use error::{
 pub use expiry::{Expiry, TTLS, millis, whole};
 pub use file_name::FileName;
 pub use found::Found;
-pub(crate) use id::Asker;
+pub(crate) use id::{Asker, CLUSTER_OF_ALONE, ID_OF_ALONE};
 pub use id::{ClusterId, ConnId, DialId, EntryId, Incarnation, Index, LeaseId, NodeId, OpId, Term, Ticket};
 pub use into_bytes::IntoBytes;
 pub use key_range::KeyRange;
@@ -65,16 +61,16 @@ pub use latency::{BUCKETS, Begun, Latencies, Measured};
 pub(crate) use latency::{SlowDisks, slow_disk_remedy};
 pub(crate) use level::Level;
 pub use lock_key::key_in_queue;
-pub use lookup::{Lookup, Lookups};
+pub use lookup::{Lookup, Lookups, RangeLookup, RangeQuery};
 pub(crate) use membership::{Configuration, MAX_KNOWN, MAX_LEARNERS, Membership, Seat, VoterSet};
-pub use membership::{Member, MemberChange};
+pub use membership::{MAX_MEMBERS, Member, MemberChange};
 pub use memory::MemoryUsage;
 pub use revision_ages::Age;
 pub(crate) use revision_ages::RevisionAges;
 pub use revisions::revision_ceiling;
 pub(crate) use revisions::{Succession, is_successor};
 pub use roster::Hosts;
-pub(crate) use roster::{Description, Roster};
+pub(crate) use roster::{Description, Roster, is_machine, is_zone};
 pub use status::{
     CertificateStatus, Certificates, DiscoveryStatus, MemberRole, MemberStatus, Metrics, RaftRole, Standing,
     Status,

@@ -1,8 +1,11 @@
 //! The commands: what each one does to a transaction. [`table`] lists them.
 
 mod admission;
+mod block;
 mod cache;
 mod call;
+mod dates;
+pub(crate) mod effort;
 mod expiry;
 mod floats;
 mod flush;
@@ -20,7 +23,8 @@ pub(crate) mod table;
 mod writes;
 
 pub(crate) use admission::{Caller, NO_CHANNEL};
-pub(crate) use call::{Call, Multi, Postponed, SMALL_REPLY};
+pub(crate) use block::{Block, Multi, queued_size};
+pub(crate) use call::{Call, Postponed, SMALL_REPLY};
 pub(crate) use flush::Flush;
 pub(crate) use hash_encoding::{encode_hash, is_hash};
 pub(crate) use introspection::sentinel_info;

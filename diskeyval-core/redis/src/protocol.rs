@@ -3,6 +3,7 @@
 pub(crate) mod glob;
 mod reply;
 mod request;
+mod unwritten;
 
 use alloc::borrow::Cow;
 use alloc::format;
@@ -14,6 +15,7 @@ use bytes::Bytes;
 pub(crate) use reply::Typed;
 pub(crate) use reply::{Reply, Version};
 pub(crate) use request::{Bounds, Parser, ProtocolError, Words, integer};
+pub(crate) use unwritten::{PART, Unwritten};
 
 /// An error reply. Its first word is its code: `ERR`, for example.
 pub(crate) type Failure = Cow<'static, str>;

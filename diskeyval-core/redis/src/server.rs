@@ -4,7 +4,7 @@
 //!                   ┌─▶ blind write ───────────────────────────▶ batch ──▶ reply
 //! bytes ─▶ dispatch ┼─▶ queue ─▶ view ─▶ pipeline ─▶ group ───▶ commit ─▶ reply
 //!                   │     ▲                 │          │          │
-//!                   │     └── retry ◀── long script, blocked, conflict
+//!                   │     └── retry ◀── long request, blocked, conflict
 //!                   └─▶ reply of the connection itself
 //! ```
 //!
@@ -20,6 +20,7 @@ mod dispatch;
 mod errors;
 mod jobs;
 mod listings;
+mod lookahead;
 mod majority;
 mod pipeline;
 mod reservations;
@@ -43,7 +44,7 @@ use hashbrown::HashMap;
 
 use crate::commands::{Flush, Settings, Shared};
 use crate::log::log;
-use crate::protocol::Reply;
+use crate::protocol::{Reply, Unwritten};
 use crate::users::Users;
 use crate::{ClientId, RequestId};
 use blind_writes::{BlindWrites, WriteBatch};
@@ -85,7 +86,7 @@ pub enum Ask {
     Journal(Option<JournalScope>),
     /// Finds out to which members the node is connected.
     Members,
-    /// Runs a long script on another thread.
+    /// Runs a long request on another thread.
     Run(Box<Job>),
 }
 
@@ -104,7 +105,7 @@ pub enum Answer {
     Journal(Result<Box<JournalPage>, Error>),
     /// The answer to [`Ask::Members`]: each other member, and whether there is a connection to it.
     Members(Result<BTreeMap<NodeId, bool>, Error>),
-    /// The answer to [`Ask::Run`]. `None`: no thread could run the script.
+    /// The answer to [`Ask::Run`]. `None`: no thread could run the request.
     Ran(Option<Box<JobResult>>),
 }
 
@@ -127,6 +128,8 @@ enum InFlight {
     Turn,
     Flush(ClientId, Flush),
     Job(ClientId),
+    /// A job that lists the keys of a committed block again.
+    Relisting(pipeline::Attempt),
     Journal,
     /// A view that only shows that there is a majority.
     Probe,
@@ -159,6 +162,8 @@ pub struct Server {
     has_changed: bool,
     writes: BlindWrites,
     queues: Queues,
+    /// Committed blocks whose lists wait for the thread of long requests.
+    relistings: VecDeque<pipeline::Attempt>,
     commits: Commits,
     reservations: Reservations,
     deliveries: Deliveries,
@@ -189,6 +194,7 @@ impl Server {
             has_changed: false,
             writes: BlindWrites::default(),
             queues: Queues::default(),
+            relistings: VecDeque::new(),
             commits: Commits::default(),
             deliveries: Deliveries::default(),
             majority: Majority::default(),
@@ -242,7 +248,7 @@ impl Server {
 
     /// Removes a client. Its requests that have not begun are dropped.
     pub fn disconnect(&mut self, id: ClientId) {
-        self.unsubscribe_all(id);
+        self.unsubscribe_departed(id);
         self.end_priority(id);
         if let Some(connection) = self.connections.remove(&id) {
             self.buffered -= connection.memory;
@@ -333,7 +339,7 @@ impl Server {
 
     /// Returns whether [`work`](Server::work) has something to do.
     pub fn has_work(&self) -> bool {
-        self.has_changed || !self.ready.is_empty() || !self.asks.is_empty() || self.deliveries.has_backlog()
+        self.has_changed || !self.ready.is_empty() || !self.asks.is_empty() || self.deliveries.has_work()
     }
 
     /// Gives each client a turn, and returns the requests to the node.
@@ -342,10 +348,14 @@ impl Server {
         self.finish_commits(u64::MAX);
         self.check_majority();
         self.deliver();
+        let mut unfinished = Vec::new();
         while let Some(id) = self.ready.pop_front() {
-            while self.serve(id) {}
+            if !unfinished.contains(&id) && !self.take_turn(id) {
+                unfinished.push(id);
+            }
             self.measure(id);
         }
+        self.ready.extend(unfinished);
         if !self.suspects.is_empty() {
             self.give_up_suspects();
         }
@@ -354,6 +364,7 @@ impl Server {
         }
         self.send_due_writes();
         self.reserve();
+        self.start_relisting();
         self.ask_views();
         self.ask_journal();
         core::mem::take(&mut self.asks)
@@ -389,6 +400,7 @@ impl Server {
             (Some(InFlight::Turn), Answer::Viewed(view)) => self.on_turn(view.ok()),
             (Some(InFlight::Flush(id, flush)), Answer::Batched(result)) => self.on_flush(id, flush, result),
             (Some(InFlight::Job(id)), Answer::Ran(result)) => self.on_job(id, result),
+            (Some(InFlight::Relisting(attempt)), Answer::Ran(result)) => self.on_relisting(attempt, result),
             (Some(InFlight::Journal), Answer::Journal(page)) => self.deliveries.add_page(request, page),
             (Some(InFlight::Probe), Answer::Viewed(view)) => self.on_probe(view.is_ok()),
             (Some(InFlight::Members), Answer::Members(members)) => {
@@ -450,6 +462,7 @@ impl Server {
     fn abort(&mut self, id: ClientId) {
         let Some(connection) = self.connections.get_mut(&id) else { return };
         (connection.unread, connection.is_closing, connection.was_aborted) = (BytesMut::new(), true, true);
+        (connection.unwritten, connection.changes) = (Unwritten::default(), None);
         self.answered.push(id);
         self.measure(id);
     }

@@ -7,7 +7,9 @@
 mod contention;
 mod costs;
 mod failover;
+mod kept;
 mod libraries;
+mod long_requests;
 mod quota;
 #[cfg(feature = "scripts")]
 mod scripts;

@@ -5,6 +5,7 @@
 
 mod chain;
 mod delta;
+mod edits;
 mod events;
 mod groups;
 mod keyspace;
@@ -16,21 +17,22 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Change, Mutant, ViewExt, is};
+use diskeyval_proto::internal::{Change, ViewExt, mutate};
+#[cfg(feature = "scripts")]
+use diskeyval_proto::internal::{Mutant, is};
 use diskeyval_proto::{Expiry, MAX_OPERATIONS, View};
 
 use crate::protocol::Failure;
 pub(crate) use chain::{Link, MAX_LINKS, PREDECESSOR};
 use delta::Delta;
-pub(crate) use delta::{Edited, Editor};
+pub(crate) use delta::Edit;
+pub(crate) use edits::Edited;
 pub(crate) use events::{Event, events_of};
 pub(crate) use groups::{Group, Groups, Uncommitted};
 pub(crate) use keyspace::{DATABASES, Keyspace, RESERVED, locate};
+use listing::Count;
 use sets::Entry;
 pub(crate) use sets::{Limits, OPERATION, ReadWriteSet};
-
-/// The pipelined edits of a value of so many bytes share a transaction, since each commit copies and hashes the whole value.
-const MIN_MERGED: usize = 64 << 10;
 
 pub(crate) struct Transaction<'t> {
     pub(crate) view: &'t View,
@@ -40,16 +42,26 @@ pub(crate) struct Transaction<'t> {
     set: ReadWriteSet,
     /// The entries as they were before this request, and before each of its scripts.
     undo_log: Vec<(Bytes, Option<Entry>)>,
+    /// For the places in the undo log whose value was edited in place, the edit that restores it.
+    inverses: Vec<(usize, Edit)>,
     /// The number of events before this request.
     events_before: usize,
     /// Counts requests and scripts. An entry is in the undo log once for each.
     savepoint: u64,
+    /// The first savepoint of this request.
+    first_savepoint: u64,
     /// Counts requests.
     request: u64,
     /// The number of entries with a change.
     changes: usize,
+    /// The number of keys, once a command has asked for it.
+    count: Option<Count>,
+    /// Whether this request has read more keys than a commit can check. The read set lacks the later ones.
+    has_read_too_many: bool,
     /// How many bytes edits have copied.
     pub(crate) copied: usize,
+    /// Whether a request has asked when a key expires.
+    pub(crate) has_read_expiry: bool,
     /// Whether the transaction has used keys that earlier transactions have changed, or has to follow one.
     pub(crate) depends_on_others: bool,
     /// Whether this request has changed a key that an earlier request of the transaction has changed.
@@ -77,12 +89,17 @@ impl<'t> Transaction<'t> {
             uncommitted,
             set: ReadWriteSet::default(),
             undo_log: Vec::new(),
+            inverses: Vec::new(),
             events_before: 0,
             savepoint: 0,
+            first_savepoint: 0,
             request: 0,
             changes: 0,
+            count: None,
+            has_read_too_many: false,
             changes_again: false,
             copied: 0,
+            has_read_expiry: false,
             depends_on_others: false,
             listings: 0,
             lacks_revision: false,
@@ -128,6 +145,9 @@ impl<'t> Transaction<'t> {
     fn replace(&mut self, key: &Bytes, next: Option<Entry>) -> Option<Entry> {
         let has_change = |entry: &Option<Entry>| usize::from(entry.as_ref().is_some_and(Entry::has_change));
         self.changes += has_change(&next);
+        if self.count.is_some() {
+            self.recount(key, next.as_ref());
+        }
         let former = self.set.replace(key, next);
         self.changes -= has_change(&former);
         former
@@ -147,8 +167,16 @@ impl<'t> Transaction<'t> {
             return None;
         }
         let mut entry = self.entry(key);
-        let value = if entry.has_change() { entry.access.get(|| None) } else { self.read(key, &mut entry) };
-        self.record(key, entry);
+        if entry.has_change() {
+            return entry.access.get(|| None);
+        }
+        let is_noted = entry.access.read.is_some();
+        let value = self.read(key, &mut entry);
+        if !is_noted && self.set.entries.len() > MAX_OPERATIONS {
+            self.has_read_too_many = true;
+        } else if !is_noted {
+            self.record(key, entry);
+        }
         value
     }
 
@@ -174,12 +202,17 @@ impl<'t> Transaction<'t> {
         entry.stays_absent |= !existed;
         match self.view.find(key) {
             Some(found) => found.revision <= *since,
-            None => !existed && (self.view.is_absent_since(key, *since) || is(Mutant::WatchMissesDeletions)),
+            None => {
+                let is_unchanged = !existed && self.view.is_absent_since(key, *since);
+                mutate!(is_unchanged, WatchMissesDeletions => !existed);
+                is_unchanged
+            }
         }
     }
 
     /// Returns how long a key still lives, by the clock of the store. `None`: it does not expire, or is absent.
     pub(crate) fn expires_in(&mut self, key: &Bytes) -> Option<Duration> {
+        self.has_read_expiry = true;
         let mut expiry = match self.change_of(key) {
             Some(Change::Set(_, expiry)) => *expiry,
             Some(Change::Deleted) => Expiry::Never,
@@ -202,38 +235,40 @@ impl<'t> Transaction<'t> {
     }
 
     pub(crate) fn set(&mut self, key: &Bytes, value: Bytes, expiry: Expiry, event: Event) {
-        self.write(key, Edited { value, delta: None }, expiry, event);
-    }
-
-    /// Replaces the value that `get` has returned by an edited one, which expires as before.
-    pub(crate) fn edit(&mut self, key: &Bytes, edited: Edited, event: Event) {
-        self.copied += edited.value.len();
-        self.write(key, edited, Expiry::Keep, event);
+        self.write(key, (value, None), expiry, event, false);
     }
 
     /// Changes when a key expires. Returns `false` if the key is absent.
     pub(crate) fn expire(&mut self, key: &Bytes, expiry: Expiry) -> bool {
         let Some(value) = self.get(key) else { return false };
         let event = if expiry == Expiry::Never { Event::Persist } else { Event::Expire };
-        self.write(key, Edited { delta: Some(Delta::whole(value.len())), value }, expiry, event);
+        let delta = Delta::whole(value.len());
+        self.write(key, (value, Some(delta)), expiry, event, false);
         true
     }
 
-    fn write(&mut self, key: &Bytes, Edited { value, delta }: Edited, expiry: Expiry, event: Event) {
+    /// `may_merge`: the change may share an update with that of an earlier request.
+    fn write(
+        &mut self,
+        key: &Bytes,
+        (value, delta): (Bytes, Option<Delta>),
+        expiry: Expiry,
+        event: Event,
+        may_merge: bool,
+    ) {
         let mut entry = self.entry(key);
-        let is_edit = |delta: &Option<Delta>| delta.as_ref().is_some_and(|delta| !delta.keeps_all());
-        let is_large =
-            matches!(&entry.access.change, Some(Change::Set(former, _)) if former.len() >= MIN_MERGED);
-        let may_merge = is_large && is_edit(&entry.delta) && is_edit(&delta);
         self.note_change(&mut entry, may_merge);
-        if entry.has_change()
-            && !(delta.is_some() && entry.delta.is_some() && is(Mutant::PatchKeepsChangedBytes))
-        {
+        let follows_change = entry.has_change();
+        mutate!(
+            follows_change,
+            PatchKeepsChangedBytes => follows_change && (delta.is_none() || entry.delta.is_none())
+        );
+        if follows_change {
             entry.delta = entry.delta.zip(delta).map(|(first, second)| first.then(&second));
         } else {
             entry.delta = delta;
         }
-        if expiry == Expiry::Keep && !entry.has_change() {
+        if expiry == Expiry::Keep && !entry.has_change() && entry.access.read.is_none() {
             // Later commands rely on the time to live that the key has had.
             self.read(key, &mut entry);
         }
@@ -285,6 +320,8 @@ impl<'t> Transaction<'t> {
         let keys = self.set.entries.len();
         if !self.needs_commit() {
             Ok(())
+        } else if self.has_read_too_many {
+            Err(format!("ERR a request can change {MAX_OPERATIONS} keys, and this one has more with those that it reads").into())
         } else if keys > MAX_OPERATIONS {
             Err(format!("ERR a request can change {MAX_OPERATIONS} keys, and this one has {keys} with those that it reads").into())
         } else if is_shared && !self.set.size().can_be_shared(self.limits) {
@@ -298,16 +335,19 @@ impl<'t> Transaction<'t> {
     /// Ends a request. Its read set is of no interest if nothing has changed so far.
     pub(crate) fn keep(&mut self) {
         self.undo_log.clear();
+        self.inverses.clear();
         if !self.needs_commit() {
             self.set.clear();
         }
         (self.savepoint, self.events_before) = (self.savepoint + 1, self.set.events.len());
+        self.first_savepoint = self.savepoint;
         (self.listings, self.lacks_revision, self.changes_again) = (0, false, false);
-        self.request += 1;
+        (self.request, self.has_read_too_many) = (self.request + 1, false);
     }
 
     /// Forgets what the present request has read and changed.
     pub(crate) fn undo(&mut self) {
+        self.restore_undo_log();
         self.set.events.truncate(self.events_before);
         while let Some((key, former)) = self.undo_log.pop() {
             self.replace(&key, former);
@@ -336,6 +376,8 @@ impl Transaction<'_> {
 
     /// Ends a script. The changes of a failed one are undone. Its reads stay in the read set, since the error depends on them.
     pub(crate) fn end_script(&mut self, start: &Savepoint, has_failed: bool) {
+        // The places in the undo log change below.
+        self.restore_undo_log();
         if has_failed {
             self.set.events.truncate(start.events);
             for place in start.undo_log..self.undo_log.len() {
@@ -352,5 +394,11 @@ impl Transaction<'_> {
             let changed = self.set.entries.values_mut().filter(|entry| entry.has_change());
             changed.for_each(|entry| entry.access.read = None);
         }
+        // The request needs only the first version of each entry. Many scripts could keep one each of a large value.
+        let mut own = self.undo_log.split_off(start.undo_log);
+        own.retain(|(_, former)| {
+            former.as_ref().is_none_or(|former| former.savepoint < self.first_savepoint)
+        });
+        self.undo_log.append(&mut own);
     }
 }

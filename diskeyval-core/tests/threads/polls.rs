@@ -84,6 +84,7 @@ impl Waker {
 pub(crate) struct PortWait {
     pub(crate) polls: Arc<Polls>,
     pub(crate) timeout: Option<Duration>,
+    pub(crate) connections: usize,
     pub(crate) clients: usize,
     pub(crate) requests: usize,
 }

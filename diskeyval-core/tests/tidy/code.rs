@@ -27,8 +27,8 @@ fn is_test_attribute(line: &str) -> bool {
         || line.starts_with("#[cfg(all(doctest")
 }
 
-/// Returns only the code, with the same number of lines: comments and strings are blank, and items with
-/// `#[cfg(test)]` are replaced by lines of [`GONE`].
+/// Returns only the code, with the same number of lines: comments, strings and items with
+/// `#[cfg(test)]` are blank.
 pub(crate) fn code(text: &str) -> String {
     let code: Vec<char> = blank(text).chars().collect();
     let mut out = String::with_capacity(text.len());
@@ -48,19 +48,15 @@ pub(crate) fn code(text: &str) -> String {
                 '}' if depth == 1 => break,
                 '}' | ')' | ']' => depth = depth.saturating_sub(1),
                 ';' if depth == 0 => break,
-                '\n' => out.extend([GONE, '\n']),
+                '\n' => out.push('\n'),
                 _ => {}
             }
             at += 1;
         }
-        out.push(GONE);
         at += 1;
     }
     out
 }
-
-/// Replaces tests.
-const GONE: char = '\0';
 
 /// Returns the same number of lines, with comments and strings blank.
 fn blank(text: &str) -> String {
@@ -174,11 +170,6 @@ pub(crate) fn strangers(code: &str, may_name: &[&str], part: &str) -> BTreeSet<S
         .collect()
 }
 
-/// Returns the number of lines that are not part of a test.
-pub(crate) fn length(code: &str) -> usize {
-    code.trim_end().lines().filter(|line| !line.contains(GONE)).count()
-}
-
 #[test]
 fn comments_strings_and_tests_are_ignored() {
     let text = "a(); // std\n/* std /* std */ std */ b(\"std \\\" std\", r#\"std \" std\"#, '\"', 'x');\nfn f<'std_>() {}\n";
@@ -217,9 +208,4 @@ fn a_forbidden_module_is_found() {
     assert!(strangers(code, &["mesh"], "raft/").is_empty());
     assert!(strangers("use crate::mutants::is;", &[], "raft/").is_empty(), "what all may name");
     assert_eq!(strangers("use crate::{mesh, kv};", &["mesh"], "raft/").len(), 1, "a list hides its names");
-}
-
-#[test]
-fn lines_of_tests_are_not_counted() {
-    assert_eq!(length(&code("a\nb\n#[cfg(test)]\nmod tests {\n    c\n}\n")), 2);
 }

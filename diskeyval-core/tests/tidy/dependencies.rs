@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::process::Command;
 
 use crate::code::{found, is_word, strangers};
 use crate::{ENGINE, report, root, sources};
@@ -45,9 +46,19 @@ const MAY_DEPEND_ON: &[(&str, &[&str], &str)] = &[
         &["serde", "serde_json"],
         "it judges the histories of any store, so an edit of the engine leaves it alone",
     ),
+    (
+        "diskeyval-sim/processes",
+        &["diskeyval-core", "rustix", "serde", "serde_json"],
+        "the installed command contains the launcher, and the tests of every adapter use it",
+    ),
+    (
+        "diskeyval-sim/timeline",
+        &["diskeyval-core", "diskeyval-proto", "html-escape", "serde", "serde_json"],
+        "the installed command contains the timeline, but no simulator",
+    ),
 ];
 
-/// For each package: crates that it must not depend on, unless a feature asks for them.
+/// For each package: crates that it must not depend on, with any feature.
 const MUST_NOT_DEPEND_ON: &[(&str, &[&str], &str)] = &[
     ("diskeyval-core/host", &["smol", "tokio"], "both adapters use this crate"),
     (
@@ -55,9 +66,30 @@ const MUST_NOT_DEPEND_ON: &[(&str, &[&str], &str)] = &[
         &["diskeyval-mio", "diskeyval-sim", "diskeyval-smol"],
         "the suite simulates nothing, and serves any adapter",
     ),
-    ("diskeyval-mio", &["diskeyval-smol", "smol", "tokio"], "only the command uses the other adapter"),
+    (
+        "diskeyval-mio",
+        &["clap", "diskeyval-sim", "diskeyval-smol", "smol", "tokio"],
+        "it is an adapter, and no more",
+    ),
+    (
+        "diskeyval-mio/cli",
+        &["diskeyval-conformance", "diskeyval-sim", "diskeyval-smol", "smol", "tokio"],
+        "operators install no laboratory",
+    ),
+    (
+        "diskeyval-sim/lab",
+        &["diskeyval-conformance", "diskeyval-sim"],
+        "`cargo demo` is the first build of a visitor",
+    ),
     ("diskeyval-smol", &["diskeyval-mio", "mio", "tokio"], "its sockets are those of smol"),
 ];
+
+/// Crates that only the Redis port needs.
+const OF_THE_REDIS_PORT: &[&str] = &["diskeyval-redis", "hashbrown", "rustc_apfloat"];
+
+/// Crates that only the command, the simulator or Lua scripts need.
+const NOT_FOR_PROGRAMS: &[&str] =
+    &["clap", "diskeyval-sim", "mimalloc", "mlua", "nix", "rustyline", "tokio", "tracing-subscriber"];
 
 /// For each file or folder in `diskeyval-core/proto/src`: the modules of the engine that it may use, and the reason.
 /// Tests may use everything. Parts that are not listed here are in [`MAY_NAME_ALL`].
@@ -70,10 +102,12 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ("text.rs", &[], "bytes, and how they look"),
     ("types.rs", &[], "only re-exports"),
     ("types/", &["bounded"], "plain data without behaviour"),
+    ("config.rs", &["types"], "options and their checks: it reads no state"),
+    ("config/", &["types"], "the same"),
     ("identity.rs", &["types"], "a pure function of a certificate"),
     ("explain.rs", &["types"], "a pure function of the statuses of nodes"),
     ("explain/", &["types"], "a pure function of the statuses of nodes"),
-    ("tls.rs", &["identity", "types"], "policy; sessions and sockets are the adapter's"),
+    ("tls.rs", &["config", "identity", "types"], "policy; sessions and sockets are the adapter's"),
     ("tls/", &["identity", "types"], "descriptions of errors, and dates"),
     (
         "kv/",
@@ -83,59 +117,59 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ("io.rs", &["identity", "kv", "types"], "the contract"),
     ("io/", &["kv", "types"], "the same"),
     ("turn.rs", &["io"], "how any engine is used"),
-    ("store/", &["bounded", "io", "text", "types"], "it stores records without interpreting them"),
+    ("store/", &["bounded", "config", "io", "text", "types"], "it stores records without interpreting them"),
     (
         "raft/",
-        &["kv", "prng", "store", "types"],
+        &["config", "kv", "prng", "store", "types"],
         "no bytes on the wire, no sockets, no requests of the program",
     ),
     (
         "transport.rs",
-        &["fleet", "identity", "io", "prng", "raft", "types"],
+        &["config", "fleet", "identity", "io", "prng", "raft", "types"],
         "no log, no votes, no keys: from raft/ it names the messages that it carries, no more",
     ),
     (
         "transport/",
-        &["bounded", "fleet", "identity", "io", "raft", "types"],
+        &["bounded", "config", "fleet", "identity", "io", "raft", "types"],
         "no log, no votes, no keys: from raft/ it names the messages that it carries, no more",
     ),
     ("fleet.rs", &[], "only its modules"),
     ("fleet/", &["bounded", "types"], "facts in, steps out: no links, no log and no engine"),
-    ("bootstrap.rs", &["transport", "types"], "decides by the contacts of the transport"),
+    ("bootstrap.rs", &["config", "transport", "types"], "decides by the contacts of the transport"),
     (
         "requests.rs",
-        &["io", "kv", "transport", "types"],
+        &["config", "io", "kv", "transport", "types"],
         "the requests of the program, independent of consensus",
     ),
     (
         "requests/",
-        &["io", "kv", "raft", "transport", "types"],
+        &["config", "io", "kv", "raft", "transport", "types"],
         "pending reads and leader requests: from raft/ it uses only the reasons for refusals",
     ),
     (
         "snapshot.rs",
-        &["io", "kv", "raft", "requests", "types"],
+        &["config", "io", "kv", "raft", "requests", "types"],
         "the state on its way to disks and nodes; no links, and no bytes on the wire",
     ),
     (
         "snapshot/",
-        &["io", "kv", "raft", "requests", "types"],
+        &["config", "io", "kv", "raft", "requests", "types"],
         "the state on its way to disks and nodes; no links, and no bytes on the wire",
     ),
     (
         "client.rs",
-        &["io", "kv", "prng", "requests", "transport", "turn", "types"],
+        &["config", "io", "kv", "prng", "requests", "transport", "turn", "types"],
         "a program that is no member: no log, no votes and no disk",
     ),
     (
         "client/",
-        &["identity", "io", "kv", "prng", "requests", "transport", "types"],
+        &["config", "identity", "io", "kv", "prng", "requests", "transport", "types"],
         "a program that is no member: no log, no votes and no disk",
     ),
     ("offline.rs", &["io", "kv", "store", "types"], "examines a directory without a node"),
     (
         "offline/",
-        &["io", "kv", "prng", "store", "types"],
+        &["config", "io", "kv", "prng", "store", "types"],
         "recovers the directory of one node: no peers, no time",
     ),
     ("testkit.rs", &[], "only re-exports"),
@@ -147,19 +181,20 @@ const MAY_NAME: &[(&str, &[&str], &str)] = &[
     ("record.rs", &["engine", "io", "types"], "recorders see what a driver sees"),
     (
         "record/",
-        &["engine", "identity", "io", "kv", "prng", "raft", "transport", "types"],
+        &["config", "engine", "identity", "io", "kv", "prng", "raft", "transport", "types"],
         "it reads inputs, effects and messages, and no part of the engine knows of it",
     ),
     (
         "internal.rs",
         &[
+            "config",
             "engine",
             "explain",
             "fleet",
             "io",
             "kv",
-            "record",
             "offline",
+            "record",
             "store",
             "text",
             "tls",
@@ -190,6 +225,8 @@ const HOST: &str = "diskeyval-core/host/src/";
 const HOST_ORDER: &[&str] = &[
     "log",
     "sync",
+    "threads",
+    "blocking",
     "fork",
     "error",
     "takeover",
@@ -203,6 +240,7 @@ const HOST_ORDER: &[&str] = &[
     "command",
     "ports",
     "adapter",
+    "store",
     "dev",
     "simulation",
 ];
@@ -215,7 +253,6 @@ const PRIVATE_NAMES: &[(&str, &[&str])] = &[
         &[
             "Backlog",
             "BuildIdHasher",
-            "Codec",
             "DevCluster",
             "Directory",
             "DiskBackend",
@@ -223,7 +260,6 @@ const PRIVATE_NAMES: &[(&str, &[&str])] = &[
             "Files",
             "ForkGuard",
             "NodeShared",
-            "NodeState",
             "PortWait",
             "abandon",
             "assemble",
@@ -240,21 +276,17 @@ const PRIVATE_NAMES: &[(&str, &[&str])] = &[
     (
         "diskeyval-smol/src/",
         &[
-            "Backlog",
-            "Codec",
             "DevCluster",
             "Directory",
             "DiskBackend",
-            "Fence",
             "Files",
             "ForkGuard",
-            "NodeShared",
-            "NodeState",
             "PortWait",
             "assemble",
             "hooks",
             "leader_among",
             "serve_ports",
+            "unblock",
             "wake_task",
         ],
     ),
@@ -294,8 +326,38 @@ fn crates_follow_the_dependency_map() {
         assert_eq!(found, allowed.iter().map(|name| (*name).to_owned()).collect(), "{package}: {why}");
     }
     for (package, forbidden, why) in MUST_NOT_DEPEND_ON {
-        for (name, is_optional) in of(package) {
-            assert!(is_optional || !forbidden.contains(&name.as_str()), "{package} depends on {name}: {why}");
+        for (name, _) in of(package) {
+            assert!(!forbidden.contains(&name.as_str()), "{package} depends on {name}: {why}");
+        }
+    }
+}
+
+/// Returns the crates that a program builds for an adapter. Only Cargo knows what all features add up to.
+fn built_for(adapter: &str, options: &[&str]) -> BTreeSet<String> {
+    let output = Command::new(env!("CARGO"))
+        .args(["tree", "--frozen", "--edges", "normal,build", "--prefix", "none", "--package", adapter])
+        .args(options)
+        .current_dir(root())
+        .output()
+        .expect("cargo runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let lines = String::from_utf8_lossy(&output.stdout);
+    lines.lines().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
+}
+
+#[test]
+fn a_program_builds_only_what_its_features_need() {
+    for (adapter, other_runtime) in [("diskeyval-mio", "smol"), ("diskeyval-smol", "mio")] {
+        let by_default = built_for(adapter, &[]);
+        for name in OF_THE_REDIS_PORT {
+            assert!(by_default.contains(*name), "{adapter} has the Redis port by default, and so {name}");
+        }
+        for name in NOT_FOR_PROGRAMS {
+            assert!(!by_default.contains(*name), "{adapter} builds {name}");
+        }
+        let without_redis = built_for(adapter, &["--no-default-features", "--features", "dev-certs,ring"]);
+        for name in OF_THE_REDIS_PORT.iter().chain([&other_runtime]) {
+            assert!(!without_redis.contains(*name), "{adapter} builds {name} without the feature `redis`");
         }
     }
 }

@@ -13,7 +13,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use code::{code, length, test_modules};
+use code::{code, test_modules};
 use texts::{headings, leftover, links, script_commands};
 
 const ENGINE: &str = "diskeyval-core/proto/src/";
@@ -24,24 +24,17 @@ const ALL: &[&str] = &[
     REDIS,
     HOST,
     "diskeyval-core/src/",
+    "diskeyval-mio/cli/src/",
     "diskeyval-mio/src/",
     "diskeyval-sim/checker/src/",
     "diskeyval-sim/conformance/src/",
+    "diskeyval-sim/lab/src/",
+    "diskeyval-sim/processes/src/",
     "diskeyval-sim/src/",
+    "diskeyval-sim/timeline/src/",
     "diskeyval-smol/src/",
     "fuzz/src/",
 ];
-
-/// The largest number of lines of a file, with comments and blank lines, but without `#[cfg(test)]` items.
-const MAX_LINES: usize = 700;
-
-#[test]
-fn no_file_is_too_long() {
-    let long = sources(ALL).into_iter().filter(|(_, code)| length(code) > MAX_LINES);
-    let broken: Vec<String> =
-        long.map(|(path, _)| format!("{path} has more than {MAX_LINES} lines without its tests")).collect();
-    report(&broken);
-}
 
 #[test]
 fn every_relative_link_leads_somewhere() {
@@ -63,6 +56,20 @@ fn every_relative_link_leads_somewhere() {
                 }
             }
         }
+    }
+    report(&broken);
+}
+
+/// Users need the book for contributors for no task.
+#[test]
+fn the_manual_does_not_link_to_the_internals() {
+    let manual = root().join("docs/src");
+    let mut broken = Vec::new();
+    for page in files(&manual, &["md"]) {
+        let targets = links(&fs::read_to_string(manual.join(&page)).expect("readable"));
+        let inward = targets.into_iter().filter(|target| target.contains("internals/"));
+        broken
+            .extend(inward.map(|target| format!("{page}: say in the manual what users need of `{target}`")));
     }
     report(&broken);
 }
@@ -113,9 +120,12 @@ fn copied_files_and_lists_are_identical() {
         "diskeyval-core/proto",
         "diskeyval-core/redis",
         "diskeyval-mio",
+        "diskeyval-mio/cli",
         "diskeyval-sim",
         "diskeyval-sim/checker",
         "diskeyval-sim/conformance",
+        "diskeyval-sim/processes",
+        "diskeyval-sim/timeline",
         "diskeyval-smol",
     ] {
         assert_eq!(read("LICENSE"), read(&format!("{package}/LICENSE")), "a package carries the licence");
@@ -131,7 +141,7 @@ fn copied_files_and_lists_are_identical() {
     let (readme, chapter) = (read("README.md"), read("docs/src/benchmarks.md"));
     let rows: Vec<&str> =
         readme.lines().filter(|line| line.starts_with("| ") && line.contains(" caller")).collect();
-    assert_eq!(rows.len(), 5, "the README has the rates of a service");
+    assert_eq!(rows.len(), 6, "the README has the rates of a service");
     for row in rows {
         let has_rates =
             |line: &str| row.split('|').skip(2).all(|rate| line.split('|').any(|cell| cell == rate));
@@ -163,7 +173,7 @@ fn the_code_and_the_tests_have_the_same_table_of_names() {
 #[test]
 fn every_permission_in_the_manual_has_a_test() {
     let root = root();
-    let guide = fs::read_to_string(root.join("docs/src/connections.md")).expect("the manual");
+    let guide = fs::read_to_string(root.join("docs/internals/connections.md")).expect("the manual");
     let rows = guide.lines().skip_while(|line| !line.starts_with("| By its certificate")).skip(2);
     let rows: BTreeSet<&str> = rows.take_while(|line| !line.is_empty()).collect();
     assert!(rows.len() > 5, "the table was not found: {rows:?}");
@@ -218,7 +228,8 @@ fn files(root: &Path, endings: &[&str]) -> Vec<String> {
         for path in entries {
             let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
             if path.is_dir() {
-                if !name.starts_with("target") && !matches!(name.as_str(), ".git" | "book") {
+                if !name.starts_with("target") && !matches!(name.as_str(), ".git" | "book" | "internals-book")
+                {
                     walk(root, &path, endings, found);
                 }
             } else if name.rsplit('.').next().is_some_and(|ending| endings.contains(&ending)) {

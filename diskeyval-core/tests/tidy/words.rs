@@ -16,8 +16,10 @@ struct Absent {
 
 const RAFT: &[&str] = &["diskeyval-core/proto/src/raft/"];
 /// Without the conformance suite, which simulates nothing: it uses processes, sockets, files and a clock.
-const SIM: &[&str] = &["diskeyval-sim/checker/src/", "diskeyval-sim/src/"];
+const SIM: &[&str] = &["diskeyval-sim/checker/src/", "diskeyval-sim/src/", "diskeyval-sim/timeline/src/"];
 const SIM_AND_SUITE: &[&str] = &["diskeyval-sim/"];
+/// It measures real clusters.
+const LAB: &str = "diskeyval-sim/lab/";
 /// The command of the simulator, which measures, prints and reads files, but does not influence a run.
 const SIM_COMMAND: &str = "diskeyval-sim/src/bin/";
 
@@ -32,8 +34,8 @@ const ABSENT: &[Absent] = &[
         within: &[ENGINE, REDIS],
         // They name the type `Path`, and read the variables of the process for a configuration.
         but: &[
-            "diskeyval-core/proto/src/types/config/paths.rs",
-            "diskeyval-core/proto/src/types/config/options/variables.rs",
+            "diskeyval-core/proto/src/config/paths.rs",
+            "diskeyval-core/proto/src/config/options/variables.rs",
             // It catches the panics of a subscriber.
             "diskeyval-core/redis/src/log.rs",
         ],
@@ -153,6 +155,12 @@ const ABSENT: &[Absent] = &[
         why: "the macros of `log.rs` survive a subscriber that panics",
     },
     Absent {
+        within: &["diskeyval-mio/src/", "diskeyval-smol/src/"],
+        but: &[],
+        words: &["Request", ".ask("],
+        why: "each call is written once, in `host/src/store`: an adapter exports it, or blocks on it",
+    },
+    Absent {
         within: &["diskeyval-smol/src/"],
         but: &["diskeyval-smol/src/executor.rs"],
         words: &["thread", "block_on"],
@@ -167,7 +175,7 @@ const ABSENT: &[Absent] = &[
     },
     Absent {
         within: SIM_AND_SUITE,
-        but: &[SIM_COMMAND],
+        but: &[SIM_COMMAND, LAB],
         words: &["f32", "f64"],
         why: "floats are not the same on every machine",
     },
@@ -195,6 +203,12 @@ const ABSENT: &[Absent] = &[
         ],
         words: &["std::thread", "mpsc", "Mutex", "RwLock", "Condvar"],
         why: "one thread with one event queue, since several would race",
+    },
+    Absent {
+        within: &["diskeyval-mio/cli/src/demo/", "diskeyval-mio/cli/src/bench/", "diskeyval-sim/"],
+        but: &["diskeyval-sim/processes/src/process.rs"],
+        words: &[".spawn()", "kill_process"],
+        why: "`Process` of diskeyval-processes starts and signals processes, and leaves none behind",
     },
 ];
 

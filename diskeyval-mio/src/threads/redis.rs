@@ -1,7 +1,7 @@
 //! The thread of the Redis port borrows the driver while requests come one at a time, and often.
 //!
-//! The thread then waits in the poll of the driver, which also watches the poll of the port. It puts the driver down before each
-//! turn of the port: if a command is slow, the io thread takes the driver back.
+//! The thread then waits in the poll of the driver, which also watches the poll of the port. It puts the
+//! driver down before each turn of the port: if a command is slow, the io thread takes the driver back.
 
 use std::io;
 use std::task::Waker;
@@ -31,7 +31,7 @@ impl PortLoan {
 }
 
 /// Returns the function with which the thread of the port waits.
-pub(super) fn wait_of_port(shared: Arc<Shared>) -> impl FnMut(&mut PortWait) -> io::Result<()> {
+pub(crate) fn wait_of_port(shared: Arc<Shared>) -> impl FnMut(&mut PortWait) -> io::Result<()> {
     let mut traffic = Traffic::default();
     move |wait| {
         let PortLoan { loan, waker } = &shared.loans.port;
@@ -44,7 +44,7 @@ pub(super) fn wait_of_port(shared: Arc<Shared>) -> impl FnMut(&mut PortWait) -> 
                 }
                 loan.give_back(running);
             }
-            None if traffic.is_single() && is_frequent => {
+            None if traffic.is_single() && is_frequent && traffic.pay_for_loan(wait.connections) => {
                 waker.get_or_init(|| wait.waker());
                 loan.request();
             }
@@ -80,12 +80,17 @@ fn drive(mut running: Box<Running>, loan: &Loan<Box<Running>>, wait: &mut PortWa
 struct Traffic {
     /// How many requests in a row came alone.
     singles: u32,
+    /// How many came alone since the last loan was asked for.
+    since_loan: usize,
     last_request: Option<Instant>,
 }
 
 impl Traffic {
     /// Busy clients rarely send so many requests in a row one by one.
     const SINGLES: u32 = 8;
+
+    /// A request pays for so many connections of a loan.
+    const CONNECTIONS: usize = 8;
 
     /// Adds a turn. Returns `true` if it had a request, so soon after the last that a loan would have lasted.
     fn add(&mut self, clients: usize, requests: usize, now: Instant) -> bool {
@@ -94,7 +99,18 @@ impl Traffic {
             (0 | 1, 1) => self.singles.saturating_add(1),
             _ => 0,
         };
+        self.since_loan = self.since_loan.saturating_add(usize::from(self.singles > 0));
         self.last_request.replace(now).is_some_and(|last| now.duration_since(last) < PATIENCE)
+    }
+
+    /// Returns `true`, once, if enough requests have come for another loan. When one begins, the kernel visits
+    /// each connection of the port.
+    fn pay_for_loan(&mut self, connections: usize) -> bool {
+        let is_paid = self.since_loan >= connections / Self::CONNECTIONS;
+        if is_paid {
+            self.since_loan = 0;
+        }
+        is_paid
     }
 
     fn is_single(&self) -> bool {
@@ -118,6 +134,18 @@ mod tests {
                 traffic.add(0, 0, now);
             }
             assert!(traffic.is_single());
+        }
+    }
+
+    #[test]
+    fn loans_begin_less_often_beside_many_connections() {
+        for (connections, expected) in [(1, 1000), (4000, 2)] {
+            let (mut traffic, now) = (Traffic::default(), Instant::now());
+            let loans = (0..1000).filter(|_| {
+                traffic.add(1, 1, now);
+                traffic.pay_for_loan(connections)
+            });
+            assert_eq!(loans.count(), expected);
         }
     }
 

@@ -1,18 +1,20 @@
 //! A server with two clients and a subscriber, and what they observe.
 
-use std::io::{BufRead, BufReader};
-use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
+use std::env;
+use std::process::{Command, Stdio};
+use std::sync::mpsc::Receiver;
 use std::time::Duration;
-use std::{env, io, thread};
 
 use diskeyval_mio::{Cluster, Config, Redis};
+use diskeyval_processes::{Process, free_address, lines};
 
 use crate::connection::{Connection, Reply, Request, request};
 
 /// A running `redis-server`.
 pub(crate) struct Original {
-    process: Child,
+    _process: Process,
+    /// The pipe of its log is read for as long as this lives.
+    _log: Receiver<String>,
     pub(crate) port: u16,
 }
 
@@ -20,32 +22,17 @@ impl Original {
     /// Starts the program in `REDIS_SERVER`, or `redis-server`.
     pub(crate) fn start() -> Original {
         let program = env::var("REDIS_SERVER").unwrap_or_else(|_| "redis-server".to_owned());
-        // Another process can take the port first.
-        for _ in 0..10 {
-            let port =
-                TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("a port").port();
-            let process = Command::new(&program)
-                .args(["--bind", "127.0.0.1", "--port", &port.to_string(), "--save", ""])
-                .args(["--notify-keyspace-events", "KEg$hx"])
-                .stdout(Stdio::piped())
-                .spawn()
-                .expect("redis-server 7.0 is installed, or REDIS_SERVER names it");
-            let mut original = Original { process, port };
-            let mut log = BufReader::new(original.process.stdout.take().expect("a pipe"));
-            if (&mut log).lines().map_while(Result::ok).any(|line| line.contains("Ready to accept")) {
-                thread::spawn(move || io::copy(&mut log, &mut io::sink()));
-                let info = Connection::open(port).ask(&request(&["INFO", "server"]));
-                assert!(info.text.contains("redis_version:7.0."), "the replies are those of 7.0: {info:?}");
-                return original;
-            }
-        }
-        panic!("{program} does not start");
-    }
-}
-
-impl Drop for Original {
-    fn drop(&mut self) {
-        self.process.kill().and_then(|()| self.process.wait()).expect("it can be stopped");
+        let port = free_address().port();
+        let mut command = Command::new(&program);
+        command.args(["--bind", "127.0.0.1", "--port", &port.to_string(), "--save", ""]);
+        command.args(["--notify-keyspace-events", "KEg$hx"]).stdout(Stdio::piped());
+        let mut process =
+            Process::start(&mut command).expect("redis-server 7.0 is installed, or REDIS_SERVER names it");
+        let log = lines(process.stdout.take().expect("a pipe"));
+        assert!(log.iter().any(|line| line.contains("Ready to accept")), "{program} does not start");
+        let info = Connection::open(port).ask(&request(&["INFO", "server"]));
+        assert!(info.text.contains("redis_version:7.0."), "the replies are those of 7.0: {info:?}");
+        Original { _process: process, _log: log, port }
     }
 }
 

@@ -1,38 +1,43 @@
-//! The public API of this adapter, for the suite `api`.
+//! Gives the suite `api` the async stores that this adapter blocks on.
 
-use std::path::{Path, PathBuf};
+use std::net::TcpListener;
 use std::time::Duration;
 
-use diskeyval_mio as product;
+use diskeyval_mio::{AnyStore, Client, ClientConfig, Config, Node, StartError, StoreConfig};
 use diskeyval_sim::conformance::Adapter;
-use diskeyval_sim::conformance::api;
+use diskeyval_sim::conformance::api::{self, Drive, Product};
 
-use crate::adapter;
+use crate::adapter::Mio;
 
-#[path = "../../../diskeyval-sim/tests/product/mod.rs"]
-#[allow(clippy::unit_arg, reason = "the async adapter returns a future there")]
-pub(crate) mod calls;
+impl Product for Mio {
+    fn is_of_the_process(&self, thread: &str) -> bool {
+        Adapter::is_of_the_process(self, thread)
+    }
 
-const NAME: &str = "mio";
+    fn start(&self, listener: Option<TcpListener>, config: Config) -> Result<api::Node, StartError> {
+        match listener {
+            Some(listener) => Node::start_on(listener, config).map(Into::into),
+            None => Node::start(config).map(Into::into),
+        }
+    }
 
-fn sources() -> Vec<PathBuf> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    vec![root.join("src"), root.join("../diskeyval-core/host/src/disk/recover.rs")]
-}
+    fn with_driver(
+        &self,
+        listener: Option<TcpListener>,
+        config: Config,
+    ) -> Result<(api::Node, Drive), StartError> {
+        let (node, mut driver) = match listener {
+            Some(listener) => Node::with_driver_on(listener, config)?,
+            None => Node::with_driver(config)?,
+        };
+        Ok((node.into(), Box::new(move || while driver.turn_within(Duration::MAX).is_continue() {})))
+    }
 
-fn is_of_the_process(thread: &str) -> bool {
-    adapter::Mio.is_of_the_process(thread)
-}
+    fn connect(&self, config: ClientConfig) -> Result<api::Client, StartError> {
+        Client::connect(config).map(Into::into)
+    }
 
-/// The call has waited already.
-fn now<T>(result: T) -> T {
-    result
-}
-
-fn waited<T>(pending: product::Pending<T>) -> Result<T, product::Error> {
-    pending.wait()
-}
-
-fn drive(mut driver: product::Driver) -> api::Drive {
-    Box::new(move || while driver.turn_within(Duration::MAX).is_continue() {})
+    fn open(&self, config: StoreConfig) -> Result<Option<api::Node>, StartError> {
+        Ok(AnyStore::open(config)?.node().map(Into::into))
+    }
 }

@@ -2,6 +2,7 @@
 
 mod adapter;
 mod api;
+mod blocking;
 #[path = "../../../diskeyval-sim/tests/product/suites.rs"]
 mod suites;
 
@@ -12,13 +13,14 @@ use diskeyval_sim::conformance::{self, certificates, duties};
 fn main() -> ExitCode {
     let all: &[suites::Suite] = &[
         ("conformance", || conformance::main(&adapter::Mio)),
-        ("api", || conformance::api::main(&api::calls::Tested)),
+        ("api", || conformance::api::main(&adapter::Mio)),
+        ("blocking", blocking::main),
         ("certificates", || certificates::main(&adapter::Mio, certificates::Log::Tracing)),
         ("duties", || duties::main(&adapter::Mio)),
         // A signal concerns the whole process.
         #[cfg(unix)]
         ("broken-pipe", || {
-            conformance::api::break_connections(&api::calls::Tested);
+            conformance::api::break_connections(&adapter::Mio);
             ExitCode::SUCCESS
         }),
     ];

@@ -162,7 +162,7 @@ fn issue(nodes: &[NodeId]) -> Result<Vec<Tls>, CertsError> {
 }
 
 /// A timeout that even a very busy machine does not reach. No case waits for it to pass.
-const AGES: Duration = Duration::from_secs(300);
+const LONG_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[cfg(test)]
 mod tests {

@@ -1,15 +1,18 @@
-//! Nodes and remote clients on tokio. One task takes the turns of the driver, and each connection is a task of its own.
+//! Nodes and remote clients on tokio. One task takes the turns of the driver, and each connection is a task
+//! of its own.
 
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_core::host::adapter::{self, Driver, Io, Ports, Report, Started};
-use diskeyval_core::host::{self, Handle, Runtime, Sleep, StartError};
+use diskeyval_core::host::adapter::{self, Driver, Io, Report, Started};
+use diskeyval_core::host::store::{Adapter, Store, kind};
+use diskeyval_core::host::{self, Runtime, Sleep, StartError};
 use diskeyval_core::tls::{self, Policy};
 use diskeyval_core::{ClientConfig, Config, ConnId};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -19,68 +22,62 @@ use tokio::task::{AbortHandle, JoinSet, spawn_blocking};
 use tokio_rustls::rustls::server::Acceptor;
 use tokio_rustls::{LazyConfigAcceptor, TlsConnector, TlsStream};
 
-/// The most reports that wait for the driver. Each has one TLS record at most, so this bounds what peers can make a node hold.
+/// The most reports that wait for the driver. Each has one TLS record at most, so this bounds what peers can
+/// make a node hold.
 const MAX_REPORTS: usize = 256;
 
 /// The largest plaintext of a TLS record.
 const RECORD: usize = 16 << 10;
 
-/// A running node or client.
-pub(crate) struct Store {
-    /// Has all calls: `set`, `get`, `lock`, `watch`, `end_on_signals` and so on.
-    pub(crate) handle: Handle,
-    ports: Arc<Ports>,
-}
+/// A node on tokio, with all calls: `start`, `set`, `lock`, `watch`, `end` and so on.
+pub(crate) type Node = Store<kind::Node<Tokio>>;
 
-impl Store {
-    /// Starts a node, and waits until it has read its directory.
-    pub(crate) async fn start(mut config: Config) -> Result<Store, StartError> {
+/// A remote client on tokio.
+pub(crate) type Client = Store<kind::Client<Tokio>>;
+
+/// This adapter. Its nodes and clients run on the runtime that starts them.
+pub(crate) enum Tokio {}
+
+type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
+
+impl Adapter for Tokio {
+    type Driver = Task;
+
+    async fn node(
+        listener: Option<std::net::TcpListener>,
+        mut config: Config,
+    ) -> Result<(Node, Task), StartError> {
         let wakeup = Arc::new(Wakeup::default());
-        let (timers, waker) = (Timers(tokio::runtime::Handle::current()), Waker::from(wakeup.clone()));
+        let waker = Waker::from(wakeup.clone());
         let start = move || -> Result<_, StartError> {
-            let listener = host::bind(&config)?;
-            let started = adapter::start(&listener, &mut config, timers, move || waker.wake_by_ref())?;
+            let listener = listener.map_or_else(|| host::bind(&config), Ok)?;
+            let started = adapter::start(&listener, &mut config, Timers::new(), move || waker.wake_by_ref())?;
             let listener = listener.set_nonblocking(true).and_then(|()| TcpListener::from_std(listener));
             Ok((started, listener.map_err(|error| StartError::io("watch the listener", error))?))
         };
         let (started, listener) = spawn_blocking(start).await.expect("the start does not panic")?;
-        let node = Store::spawn(started, Some(listener), wakeup);
-        if let Err(fault) = node.handle.wait_open().await {
-            node.end().await;
-            return Err(fault.into());
-        }
-        Ok(node)
+        Ok(with_sockets(started, Some(listener), wakeup))
     }
 
-    /// Starts a remote client.
-    pub(crate) async fn connect(config: ClientConfig) -> Result<Store, StartError> {
+    async fn client(config: ClientConfig) -> Result<(Client, Task), StartError> {
         let wakeup = Arc::new(Wakeup::default());
-        let (timers, waker) = (Timers(tokio::runtime::Handle::current()), Waker::from(wakeup.clone()));
-        let start = move || adapter::start_client(&config, timers, move || waker.wake_by_ref());
-        Ok(Store::spawn(spawn_blocking(start).await.expect("the start does not panic")?, None, wakeup))
+        let waker = Waker::from(wakeup.clone());
+        let start = move || adapter::start_client(&config, Timers::new(), move || waker.wake_by_ref());
+        Ok(with_sockets(spawn_blocking(start).await.expect("the start does not panic")?, None, wakeup))
     }
 
-    /// Ends the leases, hands over, and waits until addresses and directory are free.
-    pub(crate) async fn end(&self) {
-        self.handle.release_and_stop();
-        self.handle.wait_end().await;
-        let ports = self.ports.clone();
-        let _ = spawn_blocking(move || ports.close()).await;
-    }
-
-    fn spawn(started: Started, listener: Option<TcpListener>, wakeup: Arc<Wakeup>) -> Store {
-        let (sender, reports) = mpsc::channel(MAX_REPORTS);
-        let sockets =
-            Sockets { listener, wakeup, sender, reports, tasks: JoinSet::new(), connections: HashMap::new() };
-        tokio::spawn(drive(started.driver, sockets));
-        Store { handle: started.handle, ports: Arc::new(started.ports) }
+    fn spawn(driver: Task) -> Result<(), StartError> {
+        tokio::spawn(driver);
+        Ok(())
     }
 }
 
-impl Drop for Store {
-    fn drop(&mut self) {
-        self.handle.abandon();
-    }
+fn with_sockets<K>(started: Started, listener: Option<TcpListener>, wakeup: Arc<Wakeup>) -> (Store<K>, Task) {
+    let (sender, reports) = mpsc::channel(MAX_REPORTS);
+    let sockets =
+        Sockets { listener, wakeup, sender, reports, tasks: JoinSet::new(), connections: HashMap::new() };
+    let (store, driver) = started.into_store();
+    (store, Box::pin(drive(driver, sockets)))
 }
 
 /// Takes turns until the node has ended.
@@ -99,6 +96,12 @@ async fn drive(mut driver: Driver, mut sockets: Sockets) {
 
 /// The timers of calls. Threads outside of the runtime make calls, too, such as those of the ports.
 struct Timers(tokio::runtime::Handle);
+
+impl Timers {
+    fn new() -> Timers {
+        Timers(tokio::runtime::Handle::current())
+    }
+}
 
 impl Runtime for Timers {
     fn sleep(&self, span: Duration) -> Sleep {
@@ -243,7 +246,8 @@ async fn run(stream: TlsStream<TcpStream>, queued: mpsc::UnboundedReceiver<Bytes
         let mut reading = std::pin::pin!(read(&mut reader, reporter));
         tokio::select! {
             end = &mut reading => end,
-            // After a close or a failed write, the read finds the end, and the reason if the peer has sent one.
+            // After a close or a failed write, the read finds the end, and the reason if the peer has sent
+            // one.
             _ = write(&mut writer, queued, reporter) => reading.await,
         }
     };
@@ -267,7 +271,8 @@ async fn write(
     reporter: &Reporter,
 ) -> io::Result<()> {
     while let Some(bytes) = queued.recv().await {
-        // Progress on a large message is reported, too. Otherwise the engine would take a slow link for a stalled one.
+        // Progress on a large message is reported, too. Otherwise the engine would take a slow link for a
+        // stalled one.
         for part in bytes.chunks(RECORD) {
             writer.write_all(part).await?;
             writer.flush().await?;
@@ -277,7 +282,8 @@ async fn write(
     writer.shutdown().await
 }
 
-/// Reads until the peer has closed. Unread bytes would reset the connection, and the peer could lose its last bytes.
+/// Reads until the peer has closed. Unread bytes would reset the connection, and the peer could lose its last
+/// bytes.
 async fn discard(mut socket: impl AsyncRead + Unpin) {
     let _ = tokio::io::copy(&mut socket, &mut tokio::io::sink()).await;
 }

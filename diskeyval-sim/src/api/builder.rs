@@ -17,7 +17,7 @@ use crate::schedule::choice::Choices;
 use crate::schedule::draw::Wishes;
 use crate::schedule::draw::programs::{LONGEST_FAULT, add_full_quota, draw_for_program};
 use crate::schedule::faults::Fault;
-use crate::schedule::plan::extra::ExtraSetting;
+use crate::schedule::plan::extra::{ExtraSetting, Place};
 use crate::schedule::plan::{Ask, OUTSIDE, Plan, What};
 use crate::schedule::steps::PATIENCE;
 use crate::search::shrink::Shrunk;
@@ -119,6 +119,8 @@ pub struct Sim {
     trace: bool,
     tries: u64,
     full_quota: bool,
+    /// Pairs of nodes, and what their distance adds to a round trip.
+    round_trips: Vec<(usize, usize, Duration)>,
     /// In seconds, awake and asleep.
     patience: (u32, u32),
     /// Whether the invariants of the store are checked.
@@ -142,6 +144,8 @@ pub enum Impossible {
     Nodes(usize),
     /// A run takes more than no time, and at most a day.
     Time(Duration),
+    /// A round trip is between two of the fixed nodes, and takes at most half a second.
+    RoundTrip(usize, usize, Duration),
     /// The range of seeds is empty.
     Seeds(Range<u64>),
     /// The plan cannot be run; the text says why.
@@ -159,6 +163,13 @@ impl fmt::Display for Impossible {
             }
             Impossible::Time(time) => {
                 write!(f, "a run cannot be hostile for {time:?}: take more than nothing and at most a day")
+            }
+            Impossible::RoundTrip(one, other, time) => {
+                write!(
+                    f,
+                    "the nodes {one} and {other} cannot have a round trip of {time:?}: set `nodes` without discovery, name two of them, \
+                     counted from 0, and take at most {LONGEST_ROUND_TRIP:?}"
+                )
             }
             Impossible::Seeds(Range { start, end }) => {
                 write!(
@@ -188,6 +199,10 @@ const MANY_MISTAKES: u64 = 20;
 /// The longest possible fault phase.
 const LONGEST: Duration = Duration::from_secs(24 * 3600);
 
+/// The longest election timeout that the other timeouts of simulated nodes allow, and the round trip that leaves elections enough time.
+const LONGEST_ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
+const LONGEST_ROUND_TRIP: Duration = Duration::from_millis(500);
+
 impl Builder {
     /// Sets the number of nodes, 1 to 7. With [`discovery`](Builder::discovery), there are 3 to 40.
     pub fn nodes(mut self, nodes: usize) -> Builder {
@@ -201,6 +216,23 @@ impl Builder {
     /// By default, every fifth seed of a [`Test`](crate::testing::Test) has discovery, unless nodes or faults are set.
     pub fn discovery(mut self, wanted: bool) -> Builder {
         self.sim.discovery = Some(wanted);
+        self
+    }
+
+    /// Puts two nodes in different places: each round trip between them takes `time` longer, up to 500 ms, also after the faults. Nodes
+    /// count from 0, so `n1` is 0. This needs [`nodes`](Builder::nodes), and no discovery.
+    ///
+    /// The election timeout becomes ten times the longest round trip, as the manual advises, but at most 2 s. A remote client is in the
+    /// place of the node that it uses.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// let ms = Duration::from_millis;
+    /// let regions = diskeyval_sim::Sim::builder().nodes(3).round_trip(0, 1, ms(20)).round_trip(0, 2, ms(70)).round_trip(1, 2, ms(90));
+    /// # regions.build().expect("possible");
+    /// ```
+    pub fn round_trip(mut self, one: usize, other: usize, time: Duration) -> Builder {
+        self.sim.round_trips.push((one, other, time));
         self
     }
 
@@ -289,6 +321,13 @@ impl Builder {
         if let Some(time) = hostile.filter(|time| time.is_zero() || *time > LONGEST) {
             return Err(Impossible::Time(time));
         }
+        // Replicas with discovery come and go, so their numbers stand for no place.
+        let fixed = nodes.filter(|_| self.sim.discovery != Some(true)).unwrap_or(0);
+        for &(one, other, time) in &self.sim.round_trips {
+            if one == other || one.max(other) >= fixed || time > LONGEST_ROUND_TRIP {
+                return Err(Impossible::RoundTrip(one, other, time));
+            }
+        }
         Ok(self.sim)
     }
 
@@ -315,6 +354,7 @@ impl Sim {
                 trace: false,
                 tries: TRIES,
                 full_quota: false,
+                round_trips: Vec::new(),
                 patience: PATIENCE,
                 checks_store: true,
                 marks_causes: false,
@@ -361,10 +401,23 @@ impl Sim {
         if self.full_quota {
             add_full_quota(&mut plan);
         }
+        self.add_round_trips(&mut plan);
         // A program sends its requests through nodes.
         let is_asked = |ask: &Ask| self.planned_asks && ask.client < OUTSIDE;
         plan.deeds.retain(|deed| !matches!(&deed.what, What::Ask(ask) if !is_asked(ask)));
         plan
+    }
+
+    fn add_round_trips(&self, plan: &mut Plan) {
+        let mut settings = Vec::new();
+        for &(one, other, time) in &self.round_trips {
+            // A schedule has whole microseconds.
+            let time = Duration::new(time.as_secs(), time.subsec_micros() * 1000);
+            settings.push(ExtraSetting::RoundTrip { between: Place(one), and: Place(other), time }.deed());
+            let advised = (time * 10).min(LONGEST_ELECTION_TIMEOUT);
+            plan.setting.election_timeout = plan.setting.election_timeout.max(advised);
+        }
+        plan.deeds.splice(..0, settings);
     }
 
     /// Runs a plan: one that was shrunk, or read from a schedule file with [`Plan::parse`]. The settings of

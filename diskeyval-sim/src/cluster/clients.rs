@@ -21,8 +21,10 @@ use crate::env::clock::Clock;
 use crate::env::network::{End, Mark, Party};
 use crate::schedule::choice::Choices;
 use crate::schedule::plan::Setting;
+use crate::schedule::steps::Variants;
 use crate::trace::notes::{What, name};
 use crate::trace::observe::ClientTurn;
+use crate::workload::procedures::ranges;
 use crate::workload::program::BUDGET;
 use crate::workload::tasks::Place;
 
@@ -78,8 +80,13 @@ fn name_of(number: u64) -> String {
 }
 
 /// Lets a client use a node.
-pub(super) fn access(number: u64) -> ClientAccess {
-    ClientAccess::to_write(&name_of(number)).expect("a good name")
+pub(super) fn access(number: u64, variants: &Variants) -> Vec<ClientAccess> {
+    let all = ClientAccess::to_write(&name_of(number)).expect("a good name");
+    if variants.has_ranges() {
+        // The run itself writes a key with the second prefix.
+        return [ranges::ALLOWED, "diskeyval-sim"].map(|prefix| all.clone().prefix(prefix)).into();
+    }
+    vec![all]
 }
 
 /// Starts the process of a client that has had `ended` others.
@@ -312,6 +319,10 @@ impl World<'_> {
             if let (Some(Party::Node(node)), true) = (sender, word.welcomes_client()) {
                 let (at, client) = (self.now, self.clients[client].number);
                 self.check(|checker| checker.client_welcomed(at, node, client));
+            }
+            if word.refuses_as_overloaded() {
+                // The client tries again, so its answer may never show this.
+                self.conduct.pressure.call_failed(self.now);
             }
         }
         marks

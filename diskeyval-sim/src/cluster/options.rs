@@ -130,7 +130,7 @@ fn complete(mut config: Config, setting: &Setting, variants: &Variants, node: us
         .iter()
         .copied()
         .chain(clients::CLIENTS_OF_TESTS)
-        .map(clients::access)
+        .flat_map(|client| clients::access(client, variants))
         .collect();
     let mut persistence = Persistence::in_dir("disk");
     persistence.compact_every = setting.compact_every;

@@ -78,6 +78,10 @@ impl World<'_> {
                         _ => What::Client { client: place.number(), text: what },
                     });
                 }
+                Wish::Sighted(place, sighting) => {
+                    self.check(|checker| checker.transaction_ended(&place.to_string(), &sighting));
+                }
+                Wish::Covered(name) => self.coverage.count(name),
                 Wish::Count(answer) => self.coverage.calls.count(&answer),
                 Wish::Exit { place, waits_for_node } => {
                     self.undo_in(Duration::ZERO, Undo::MainReturned { place, waits_for_node })
@@ -208,6 +212,7 @@ impl World<'_> {
                 Some("during a replacement: a program asks for a lock or lease"),
             ]);
         }
+        self.conduct.upgrades.note_request(request);
         let now = self.now;
         let Place::Node(node) = place else {
             return self.see_client_request(place.number(), ticket, request);

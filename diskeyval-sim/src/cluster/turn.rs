@@ -6,7 +6,7 @@ use diskeyval_core::{DiskOp, Effect, Event, Fault, OpId, RaftRole};
 use diskeyval_host::StopReason;
 use diskeyval_host::simulation::Output;
 use diskeyval_proto::Record;
-use diskeyval_proto::inspect::{Said, Word};
+use diskeyval_proto::inspect::{Said, Vitals, Word};
 
 use super::pressure::Work;
 use super::{World, ask_checkers};
@@ -146,6 +146,20 @@ impl World<'_> {
         }
     }
 
+    /// Counts a commit of a follower that its leader has not made yet.
+    fn count_shared_commit(&mut self, follower: &Vitals) {
+        let Some(leader) = self.leader().and_then(|(leader, _)| self.engine(leader)) else { return };
+        let Vitals { term, commit, .. } = leader.vitals();
+        if term != follower.term || commit >= follower.commit {
+            return;
+        }
+        let members_change = leader.members_at().index > commit;
+        self.coverage.count("commit: a follower is ahead of its leader");
+        if members_change {
+            self.coverage.count("commit: a follower is ahead of its leader, whose members change");
+        }
+    }
+
     /// Adds the new records of a node to the trace, if one is wanted.
     fn note_records(&mut self, node: usize) {
         let Some(engine) = self.nodes[node].engine() else { return };
@@ -234,6 +248,10 @@ impl World<'_> {
         self.judge(conduct);
         if before != Some(vitals) {
             self.coverage.count_role(role, vitals.role);
+            if vitals.role == RaftRole::Follower && before.is_some_and(|before| before.commit < vitals.commit)
+            {
+                self.count_shared_commit(&vitals);
+            }
             self.fleet.is_founded |= vitals.commit.0 > 0 && self.is_ours(node);
             self.hash_event(1, (node as u64) << 8 | vitals.role as u64, vitals.term.0);
             self.hash_event(

@@ -208,13 +208,13 @@ impl World<'_> {
     /// Closes a connection, as the engine at an end has asked.
     pub(super) fn close(&mut self, end: End, why: &CloseReason) {
         let peer = |end: End| match self.network.party(end)? {
-            Party::Node(node) => Some(Peer::Node(node)),
+            Party::Node(node) => Some(Peer::Node { node, was_old: self.nodes[node].old_until > Time(0) }),
             Party::Client(client) => Some(Peer::Client(self.clients[client].number)),
             Party::Byzantine(_) => None,
         };
         if let (Some(one), Some(other)) = (peer(end), peer(end.other())) {
             let replica = match other {
-                Peer::Node(node) => self.nodes[node].replica.map(|_| &self.names[node]),
+                Peer::Node { node, .. } => self.nodes[node].replica.map(|_| &self.names[node]),
                 Peer::Client(_) => None,
             };
             self.judge(check_close(one, other, replica, why));

@@ -156,6 +156,12 @@ impl<T: Default> Network<T> {
         self.uplinks.push(None);
     }
 
+    /// Makes each round trip between two nodes take longer, for good.
+    pub(crate) fn set_distance(&mut self, one: usize, other: usize, round_trip: Duration) {
+        self.routes.set_distance(one, other, round_trip / 2);
+        self.routes.set_distance(other, one, round_trip / 2);
+    }
+
     /// Lets all connections of a node to other nodes share one link.
     pub(crate) fn set_uplink(&mut self, node: usize, uplink: Option<Uplink>) {
         self.uplinks[node] = uplink;
@@ -201,7 +207,7 @@ impl<T: Default> Network<T> {
         !self.routes.is_blocked(one, other) && !self.routes.is_blocked(other, one)
     }
 
-    /// Returns `true` if a fault has slowed the link between two nodes, in either direction.
+    /// Returns `true` if a fault or a distance has slowed the link between two nodes, in either direction.
     pub(crate) fn is_slowed(&self, one: usize, other: usize) -> bool {
         !self.routes.slower(one, other).is_zero() || !self.routes.slower(other, one).is_zero()
     }

@@ -31,6 +31,7 @@ use diskeyval_proto::inspect::Claim;
 use crate::trace::notes::name;
 use crate::trace::observe::{Checker, ClientTurn, Time, Turn, Violation, Wrong};
 use crate::trace::sealed::Sealed;
+use crate::trace::sighting::Sighting;
 use clusters::{Cluster, Clusters};
 use delays::Delays;
 use expiry::Expiry;
@@ -59,9 +60,15 @@ pub const RULES: &[(&str, &str)] = &[
         "S6",
         "a leader only appends, a follower accepts only what was proposed, and only a conflict truncates a log",
     ),
-    ("S7", "a leader is the first to commit an entry, which is then committed everywhere and forever"),
+    (
+        "S7",
+        "an entry is first committed by its leader, or by a follower that the leader has vouched to, and then everywhere and forever",
+    ),
     ("S8", "a new leader has everything that was committed in earlier terms"),
-    ("S9", "a leader commits by an entry of its own term that is durable on a majority of the members"),
+    (
+        "S9",
+        "a node is the first to commit only by an entry of its own term that is durable on a majority of the members",
+    ),
     ("S10", "followers report their logs correctly, and the match indexes of leaders are correct"),
     ("S11", "equal logs lead to equal states"),
     (
@@ -93,6 +100,10 @@ pub const RULES: &[(&str, &str)] = &[
     ),
     ("E9", "a write with an unknown outcome is settled by the next write of its node or client"),
     (
+        "E10",
+        "a transaction has seen the state just before its commit or, without changes, one state during its call",
+    ),
+    (
         "C1",
         "a write of a client takes effect at most once, whatever nodes it was sent to, and never if it was refused",
     ),
@@ -105,7 +116,7 @@ pub const RULES: &[(&str, &str)] = &[
     ),
     ("T2", "while there is a leader, a key is gone soon after its time"),
     ("T3", "the time in the state never goes back, and an outage hardly advances it"),
-    ("V2", "every request gets one answer"),
+    ("V2", "every request gets one answer, and no read waits for an entry that the leader lacks"),
     ("W1", "a watch returns every update of its keys after its position, once and in order, or one gap"),
     (
         "W2",
@@ -261,6 +272,9 @@ impl Invariants {
         } else if before.role == RaftRole::Leader {
             facts.remember(turn.node, core::iter::empty());
         }
+        if let Some((leader, index)) = turn.engine.awaited_by_reads() {
+            facts.check_awaited_read(turn.node, leader, index.0, findings);
+        }
         if turn.vitals.applied != before.applied {
             facts.applied(turn.node, turn.vitals.applied.0, turn.engine.state_hash(), findings);
         }
@@ -390,6 +404,13 @@ impl Checker for Invariants {
 
     fn calm_turn_follows(&mut self, _: Sealed) {
         self.expiry.iter_mut().for_each(Expiry::calm_turn_follows);
+    }
+
+    fn transaction_ended(&mut self, who: &str, sighting: &Sighting) -> Result<(), Violation> {
+        if let Err(what) = self.clusters.first().clients.store.check_sighting(sighting) {
+            self.findings.broken("E10", || format!("a transaction of {who} {what}"));
+        }
+        self.findings.take()
     }
 
     fn copied(&mut self, _: Time, from: usize, to: usize) -> Result<(), Violation> {

@@ -46,6 +46,11 @@ const EVENTS: [(&str, &str); 10] = [
     ("cut, cannot receive", "at 30s deaf NODE for 15s"),
 ];
 
+/// The lines by which the leader alone has a working disk.
+const BOTH_DISKS_HANG: &str = "at 20s transfer n2 n1 group 0 for 1s strength 1\n\
+    at 30s stalled-disk n2 n1 group 0 for 15s strength 0\n\
+    at 30s stalled-disk n3 n1 group 0 for 15s strength 0";
+
 /// After these events, the program at the node does not run. What its last call has met depends on chance.
 const STOP_THE_PROGRAM: [&str; 4] = ["crash", "orderly stop", "pause of 3 s", "rolling restart"];
 
@@ -72,6 +77,10 @@ pub fn rows() -> Vec<Row> {
             for node in ["leader", "follower"] {
                 add(event, node, 55, lines.replace("NODE", node));
             }
+        }
+        // A schedule cannot name the voters among replicas.
+        if settings.is_empty() {
+            add("both followers' disks hang", "followers", 55, BOTH_DISKS_HANG.into());
         }
         let restarts: Vec<String> = (0..nodes).map(|nth| restart_under_load(nth, nodes)).collect();
         add("rolling restart", "each", 30 + 24 * nodes, restarts.join("\n"));

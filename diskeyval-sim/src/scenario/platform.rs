@@ -1,6 +1,9 @@
 //! The platform of a run with discovery: it starts, stops and moves replicas, probes them, and expects that they mend their cluster.
 //!
 //! Without faults, each wait has a time limit from its beginning. Once a fault has hit, the limit counts from the end of all faults.
+//!
+//! A scenario is code, and no list of times, because a platform reacts to readiness. The faults and requests
+//! around it still shrink.
 
 mod aftermath;
 mod clones;

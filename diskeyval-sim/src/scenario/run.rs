@@ -237,7 +237,7 @@ pub(crate) fn finish(world: &mut World<'_>) -> Result<(), Violation> {
     if world.setting.rest == Rest::Flapping {
         world.let_flap(&core);
     }
-    if world.variants.is_of_user() {
+    if world.variants.is_of_user() || world.variants.has_ranges() {
         return programs::finish(world, &core, &bounds);
     }
     go_on(world, &core, &bounds)?;
@@ -345,6 +345,7 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             ExtraSetting::Quota { .. }
             | ExtraSetting::DefaultLimits {}
             | ExtraSetting::Callers {}
+            | ExtraSetting::Ranges { .. }
             | ExtraSetting::Patience { .. }
             | ExtraSetting::NoLease { .. }
             | ExtraSetting::Discovery { .. }
@@ -357,6 +358,7 @@ fn work_under_load(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Re
             | ExtraSetting::Drain { .. }
             | ExtraSetting::Grace { .. }
             | ExtraSetting::Init { .. }
+            | ExtraSetting::RoundTrip { .. }
             | ExtraSetting::HungDisk { .. }
             | ExtraSetting::Crowd { .. } => {}
         }

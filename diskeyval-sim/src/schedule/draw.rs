@@ -6,9 +6,11 @@
 
 mod budget;
 mod init;
+pub mod kinds;
 mod load;
 mod moments;
 pub(crate) mod programs;
+mod ranges;
 mod replicas;
 mod scenarios;
 mod stops;
@@ -43,6 +45,9 @@ pub(crate) const WITH_STOPS: Range<u64> = UNDER_PRESSURE.end..UNDER_PRESSURE.end
 /// The seeds of the runs in which an operator starts the cluster.
 pub(crate) const WITH_INIT: Range<u64> = WITH_STOPS.end..WITH_STOPS.end + (1 << 60);
 
+/// The seeds of the runs whose programs count, add and append.
+pub const WITH_RANGES: Range<u64> = WITH_INIT.end..WITH_INIT.end + (1 << 60);
+
 /// Options that are not drawn.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Wishes {
@@ -67,6 +72,9 @@ pub fn plan_of(seed: u64, wishes: &Wishes) -> Plan {
     }
     if WITH_INIT.contains(&seed) {
         return init::draw(&mut choices, wishes);
+    }
+    if WITH_RANGES.contains(&seed) {
+        return ranges::draw(&mut choices, wishes);
     }
     if WITH_STOPS.contains(&seed) {
         let mut plan = stops::draw(&mut choices, wishes);

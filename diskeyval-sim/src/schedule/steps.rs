@@ -472,7 +472,8 @@ impl Variants {
             applies_later: !variant.is_multiple_of(7)
                 || Discovery::of(plan).is_some_and(|it| it.scenario >= Scenario::Pressure),
             wants_events: variant % 3 != 1,
-            may_stay_old: variant.is_multiple_of(2),
+            // Counts and appends need the present release everywhere.
+            may_stay_old: variant.is_multiple_of(2) && ExtraSetting::ranges_after(&plan.deeds).is_none(),
             priorities: (variant % 5 == 2).then_some(variant / 5),
         }
     }
@@ -485,6 +486,11 @@ impl Variants {
     /// Returns `true` in each run with the program of a user.
     pub(crate) fn is_of_user(&self) -> bool {
         self.extras.contains(&ExtraSetting::DefaultLimits {}) || self.has_callers()
+    }
+
+    /// Returns `true` in the runs of the programs with counts, additions and appends.
+    pub(crate) fn has_ranges(&self) -> bool {
+        self.extras.iter().any(|setting| matches!(setting, ExtraSetting::Ranges { .. }))
     }
 
     /// Returns `true` in the runs of the table of costs. Their callers count as the program of a user.
@@ -533,6 +539,17 @@ impl Variants {
             ExtraSetting::Init { backups } => Some(backups),
             _ => None,
         })
+    }
+
+    /// Returns what the places of two nodes add to a round trip between them.
+    pub(crate) fn round_trip(&self, one: usize, other: usize) -> Duration {
+        let set = self.extras.iter().rev().find_map(|setting| match *setting {
+            ExtraSetting::RoundTrip { between, and, time } => {
+                [(one, other), (other, one)].contains(&(between.0, and.0)).then_some(time)
+            }
+            _ => None,
+        });
+        set.unwrap_or_default()
     }
 
     /// Returns the quota of a node.

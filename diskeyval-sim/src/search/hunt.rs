@@ -10,21 +10,22 @@ use diskeyval_proto::internal::SmallSort;
 
 use crate::scenario::run::{Ran, Wanted, run_without};
 use crate::schedule::draw::{
-    FIRST_UNDER_LOAD, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_STOPS, Wishes, plan_of,
+    FIRST_UNDER_LOAD, UNDER_PRESSURE, WITH_DISCOVERY, WITH_INIT, WITH_RANGES, WITH_STOPS, Wishes, plan_of,
 };
 use crate::trace::coverage::Coverage;
 use crate::trace::observe::Violation;
 use crate::workload::procedures;
 
 /// Every n-th seed has a further run, of a seed that is so much higher: one with [`procedures`], one under load, one with discovery, one
-/// under pressure, one with stops, and one with `init`. They find other faults than the standard clients do.
-const FURTHER_RUNS: [(u64, u64); 6] = [
+/// under pressure, one with stops, one with `init`, and one with ranges. They find other faults than the standard clients do.
+const FURTHER_RUNS: [(u64, u64); 7] = [
     (8, procedures::FIRST),
     (10, FIRST_UNDER_LOAD),
     (6, WITH_DISCOVERY.start),
     (7, UNDER_PRESSURE.start),
     (9, WITH_STOPS.start),
     (11, WITH_INIT.start),
+    (12, WITH_RANGES.start),
 ];
 
 /// The options of a hunt.

@@ -45,6 +45,7 @@ impl Calls {
                     why,
                     Refusal::TooLarge { .. }
                         | Refusal::BadBatch { .. }
+                        | Refusal::NotApplied { .. }
                         | Refusal::BadTtl { .. }
                         | Refusal::ReversedRange
                 ) {

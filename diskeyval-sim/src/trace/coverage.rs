@@ -58,6 +58,8 @@ const NAMED: &[&str] = &[
     "client: watch",
     "client: lease",
     "client: page",
+    "commit: a follower is ahead of its leader",
+    "commit: a follower is ahead of its leader, whose members change",
     "connection: broken",
     "crash: no unsynced operations",
     "crash: all unsynced operations lost",
@@ -138,6 +140,17 @@ const NAMED: &[&str] = &[
     "run: small changes of a large value have caused a snapshot",
     "read: lease",
     "read: between two turns",
+    "ranges: a seat is taken or given up",
+    "ranges: the seats are read without a change",
+    "ranges: an addition in a transaction",
+    "ranges: a chained read of a sum",
+    "ranges: an append",
+    "ranges: a cursor moves on",
+    "ranges: a read of at least a revision",
+    "ranges: a count is refused for its end",
+    "ranges: refused beside the release before",
+    "ranges: a round at a remote client",
+    "ranges: a round at an observer",
     "stop: graceful",
     "stream: full",
     "stream: torn",
@@ -391,6 +404,10 @@ const IMPOSSIBLE_TURNS: &[(usize, usize)] = &[
 
 /// Messages that do not reach a node in that role, or so rarely that they are not required.
 const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
+    // A leader vouches only while both followers answer, so its term rarely ends while the message is on its way.
+    ("stored", "pre-candidate"),
+    ("stored", "candidate"),
+    ("stored", "leader"),
     // A term has only one leader, and a deposed leader has no transfer in progress.
     ("timeout-now", "leader"),
     // This message makes the receiver a candidate. It can already be one at that moment, but that is rare.
@@ -406,12 +423,10 @@ const IMPOSSIBLE_WORDS: &[(&str, &str)] = &[
     ("snapshot", "leader"),
     // The receiver would have to lose its leadership and become a candidate within one network latency.
     ("transfer", "candidate"),
-    // This answers a write of a level that the release before lacks, and there is no such level.
-    ("too-new", "follower"),
+    // This answers a write. The node that asked would have to stand for election meanwhile.
     ("too-new", "pre-candidate"),
     ("too-new", "candidate"),
     ("too-new", "leader"),
-    // This answers a write. The node that asked would have to stand for election meanwhile.
     ("out-of-memory", "pre-candidate"),
     ("out-of-memory", "candidate"),
     ("out-of-memory", "leader"),

@@ -64,7 +64,7 @@ pub struct ClientTurn<'w> {
 /// A rule was violated.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Violation {
-    /// The name of the rule: `S1`, for example. `docs/src/invariants.md` lists them.
+    /// The name of the rule: `S1`, for example. `docs/internals/invariants.md` lists them.
     pub rule: &'static str,
     /// What was observed, in a sentence that names nodes, terms and indexes.
     pub what: String,
@@ -122,6 +122,12 @@ pub trait Checker {
     /// The node of the next turn has had no reason for patience.
     #[doc(hidden)]
     fn calm_turn_follows(&mut self, _: super::sealed::Sealed) {}
+
+    /// A transaction of a program has succeeded, in a run with one cluster.
+    #[doc(hidden)]
+    fn transaction_ended(&mut self, _who: &str, _: &super::sighting::Sighting) -> Result<(), Violation> {
+        Ok(())
+    }
 
     /// A node has taken a turn.
     fn turn(&mut self, turn: &Turn<'_>) -> Result<(), Violation> {

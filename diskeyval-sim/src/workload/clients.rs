@@ -64,8 +64,10 @@ fn key(key: u64) -> Bytes {
 
 /// Returns the same request, with a key of the batches if it is one.
 fn with_key_of_batches(ask: &Ask) -> Ask {
-    let is_batch =
-        matches!(ask.request, plan::Request::Batch | plan::Request::Add | plan::Request::SetExpiring);
+    let is_batch = matches!(
+        ask.request,
+        plan::Request::Batch | plan::Request::Append | plan::Request::Add | plan::Request::SetExpiring
+    );
     let key = if is_batch && ask.key < BATCHED_KEYS { ask.key + BATCHED_KEYS } else { ask.key };
     Ask { key, ..*ask }
 }
@@ -153,6 +155,7 @@ impl Clients {
                 return Request::Watch { range, after, with_keys: true };
             }
             plan::Request::Add => return Request::Batch(Op::add(counter(ask.key % 2), 1).into()),
+            plan::Request::Append => return Request::Batch(Op::append(key, self.value(0)).into()),
             plan::Request::Batch => return Request::Batch(self.batch(ask)),
             plan::Request::SetExpiring => {
                 let set = Op::set(key, self.value(0));

@@ -5,10 +5,12 @@
 
 mod dropping;
 mod programs;
+pub(crate) mod ranges;
 mod ready_parts;
 mod redis;
 mod redis_port;
 
+use core::time::Duration;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -19,10 +21,10 @@ use diskeyval_proto::internal::SmallMap;
 
 use crate::schedule::draw::FIRST_WITH_PROGRAMS;
 use crate::schedule::plan::Plan;
-use crate::schedule::plan::extra::Scenario;
+use crate::schedule::plan::extra::{ExtraSetting, Scenario};
 use crate::schedule::steps::{Discovery, MAX_MEMBERS};
-use crate::trace::observe::Violation;
-use crate::workload::program::{Hands, Program};
+use crate::trace::observe::{Time, Violation};
+use crate::workload::program::{Hands, Program, Wish};
 use crate::workload::tasks::{Place, Processes};
 
 /// The first seed whose nodes run these programs. They end at twice this number.
@@ -56,6 +58,11 @@ struct Book {
     /// How often each program has completed a round since a majority is undisturbed.
     rounds: SmallMap<&'static str, u32>,
     is_calm: bool,
+    /// When the programs with ranges begin in a process. They then run in place of all others.
+    ranges_after: Option<Duration>,
+    ranges: ranges::Records,
+    /// What the run has not been told yet.
+    reports: Vec<Wish>,
     violation: Option<Violation>,
 }
 
@@ -80,8 +87,10 @@ impl Book {
     fn behind(&self) -> impl Iterator<Item = &'static str> {
         let all =
             programs::ALL.iter().chain(ready_parts::ALL).chain(dropping::ALL).chain(redis::ALL).copied();
+        let all: Vec<&str> = if self.ranges_after.is_some() { ranges::ALL.to_vec() } else { all.collect() };
         // Scripts need Lua.
-        let all = all.filter(|program| cfg!(feature = "simulator") || !program.ends_with("script"));
+        let all =
+            all.into_iter().filter(|program| cfg!(feature = "simulator") || !program.ends_with("script"));
         all.filter(|program| self.rounds.get(program).is_none_or(|rounds| *rounds < 3))
     }
 
@@ -130,16 +139,37 @@ impl Book {
 
 impl Procedures {
     pub(crate) fn new(plan: &Plan) -> Procedures {
-        let book = Book { has_even_clocks: plan.has_even_clocks(), ..Book::default() };
+        let book = Book {
+            has_even_clocks: plan.has_even_clocks(),
+            ranges_after: ExtraSetting::ranges_after(&plan.deeds),
+            ..Book::default()
+        };
         let clients = Plan::outside_clients(&plan.deeds);
         let has_observers = Discovery::of(plan).is_some_and(|it| it.scenario == Scenario::Observers);
         let first_node = if has_observers { MAX_MEMBERS } else { 0 };
         Procedures { processes: Processes::default(), clients, first_node, book: Rc::new(RefCell::new(book)) }
     }
 
+    fn run(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
+        self.processes.is_due(hands, place);
+        hands.wishes.append(&mut self.book.borrow_mut().reports);
+    }
+
     fn begin_process(&mut self, hands: &mut Hands<'_, '_>, place: Place) {
         let seed = hands.choices().below(u64::MAX);
         let process = self.processes.begin(place, hands.machines.context(place).expect("it runs"));
+        if let Some(after) = self.book.borrow().ranges_after {
+            // With observers, the members run no programs.
+            let is_observer = self.first_node > 0 && place.node().is_some();
+            ranges::begin(
+                process,
+                (place, is_observer),
+                seed,
+                after.saturating_sub(hands.now.since(Time(0))),
+                &self.book,
+            );
+            return self.processes.schedule_woken(hands);
+        }
         programs::begin(process, place, seed, &self.book);
         ready_parts::begin(process, place, seed, &self.book);
         dropping::begin(process, place, seed, &self.book);
@@ -178,11 +208,11 @@ impl Program for Procedures {
     }
 
     fn wake(&mut self, hands: &mut Hands<'_, '_>, client: u64) {
-        self.processes.is_due(hands, Place::Client(client));
+        self.run(hands, Place::Client(client));
     }
 
     fn wake_node(&mut self, hands: &mut Hands<'_, '_>, node: usize, _: u64) {
-        self.processes.is_due(hands, Place::Node(node));
+        self.run(hands, Place::Node(node));
     }
 
     fn answered(&mut self, hands: &mut Hands<'_, '_>, _: usize, ticket: Ticket, answer: &Answer) {

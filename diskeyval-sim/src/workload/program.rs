@@ -264,6 +264,10 @@ pub(crate) enum Wish {
     /// A call has got this answer without a request.
     Count(Answer),
     Sleeps(Sleeps),
+    /// A transaction has succeeded.
+    Sighted(Place, Box<crate::trace::sighting::Sighting>),
+    /// A program has completed a round that the coverage counts by this name.
+    Covered(&'static str),
     /// The program no longer waits for a write.
     Dropped(Place, Ticket),
     /// A process has taken a step with a lease or lock, which it got so many steps ago.

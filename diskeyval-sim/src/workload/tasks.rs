@@ -93,7 +93,7 @@ pub(crate) fn changed_keys(request: &Request, of_lease: Option<Duration>) -> Vec
                     Some((op.key, Some(ttl)))
                 }
                 Effect::Set(_, Expiry::Lease(_)) => Some((op.key, of_lease)),
-                Effect::Check | Effect::CheckNone => None,
+                effect if effect.is_check() => None,
                 _ => Some((op.key, None)),
             })
             .collect(),

@@ -1,7 +1,6 @@
 //! The example adapter of the manual, as the suites start it.
 
 #[path = "../../examples/tokio_adapter/adapter.rs"]
-#[expect(dead_code, reason = "the example itself starts a remote client")]
 mod adapter;
 
 use std::sync::LazyLock;
@@ -9,20 +8,21 @@ use std::time::Duration;
 
 use diskeyval_core::host::Handle;
 use diskeyval_core::{Answer, Config, Request};
+use diskeyval_sim::conformance::api::OnRuntime;
 use diskeyval_sim::conformance::{Adapter, Node};
 use tokio::runtime::Runtime;
-
-pub(crate) use self::adapter::Store;
 
 static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().expect("a runtime"));
 
 pub(crate) struct Tokio;
 
-impl Adapter for Tokio {
-    type Node = Store;
+pub(crate) struct Started(adapter::Node);
 
-    fn start(&self, config: Config) -> Result<Store, String> {
-        RUNTIME.block_on(Store::start(config)).map_err(|error| error.to_string())
+impl Adapter for Tokio {
+    type Node = Started;
+
+    fn start(&self, config: Config) -> Result<Started, String> {
+        RUNTIME.block_on(adapter::Node::start(config)).map(Started).map_err(|error| error.to_string())
     }
 
     fn is_of_the_process(&self, thread: &str) -> bool {
@@ -30,18 +30,26 @@ impl Adapter for Tokio {
     }
 }
 
-impl Node for Store {
-    fn ask(&self, request: Request, budget: Duration) -> Answer {
-        RUNTIME.block_on(self.handle.with_timeout(budget).answer(request))
-    }
+impl OnRuntime for Tokio {
+    type Adapter = adapter::Tokio;
 
-    fn stop(&self) {
-        RUNTIME.block_on(self.end());
+    fn block_on<T>(future: impl Future<Output = T>) -> T {
+        RUNTIME.block_on(future)
     }
 }
 
-impl AsRef<Handle> for Store {
+impl Node for Started {
+    fn ask(&self, request: Request, budget: Duration) -> Answer {
+        RUNTIME.block_on(self.as_ref().with_timeout(budget).answer(request))
+    }
+
+    fn stop(&self) {
+        RUNTIME.block_on(self.0.end());
+    }
+}
+
+impl AsRef<Handle> for Started {
     fn as_ref(&self) -> &Handle {
-        &self.handle
+        self.0.as_ref()
     }
 }

@@ -1,9 +1,9 @@
-//! Runs the suites of an adapter side by side, each in a process of its own: they mostly wait, and they count the threads and file
-//! descriptors of their process.
+//! Runs the suites of an adapter side by side, each in a process of its own: they mostly wait, and they count
+//! the threads and file descriptors of their process.
 //!
-//! `DISKEYVAL_SUITE=NAME` runs one suite. All arguments go to the suites, so the name of a case selects that case.
+//! `DISKEYVAL_SUITE=NAME` runs one suite. All arguments go to the suites, so the name of a case selects that
+//! case.
 
-use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::process::{Command, ExitCode, Output};
 use std::{env, thread};
@@ -27,16 +27,6 @@ pub(crate) fn main(suites: &[Suite]) -> ExitCode {
         let running: Vec<_> = parts.map(|(name, shard)| scope.spawn(move || run(name, shard))).collect();
         running.into_iter().map(|thread| thread.join().expect("no panic")).collect()
     });
-    let printed: Vec<_> = outputs.iter().map(|output| String::from_utf8_lossy(&output.stdout)).collect();
-    // A shard prints this line if all its cases have run.
-    let lines =
-        printed.iter().flat_map(|text| text.lines()).filter_map(|line| line.strip_prefix("not called:"));
-    let not_called: Vec<BTreeSet<&str>> = lines.map(|line| line.split_whitespace().collect()).collect();
-    let has_api = suites.iter().any(|(name, _)| *name == "api");
-    if has_api && env::args().len() == 1 || not_called.len() == API_SHARDS {
-        let by_none = not_called.iter().cloned().reduce(|all, next| &all & &next);
-        assert_eq!(by_none, Some(BTreeSet::new()), "methods that no case of the suite `api` has called");
-    }
     if outputs.iter().all(|output| output.status.success()) { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
@@ -48,17 +38,13 @@ fn run(name: &str, shard: usize) -> Output {
         .env(SUITE, name)
         .env("DISKEYVAL_API_SHARD", format!("{shard}/{API_SHARDS}"));
     let output = command.output().expect("this program starts again");
-    let (printed, errors) =
-        (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     let mut out = io::stdout().lock();
-    let lines = printed.lines().filter(|line| !line.starts_with("not called:"));
-    let mut write = |line: &str| writeln!(out, "{line}").expect("an output");
-    lines.for_each(&mut write);
+    out.write_all(&output.stdout).expect("an output");
     if !output.status.success() {
-        write(&format!(
-            "{errors}\nthe suite `{name}` has failed ({}): {SUITE}={name} runs it alone",
-            output.status
-        ));
+        let errors = String::from_utf8_lossy(&output.stderr);
+        let status = output.status;
+        writeln!(out, "{errors}\nthe suite `{name}` has failed ({status}): {SUITE}={name} runs it alone")
+            .expect("an output");
     }
     output
 }

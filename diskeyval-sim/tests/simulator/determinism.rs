@@ -6,6 +6,7 @@ use std::fs;
 
 use diskeyval_sim::choice::Choices;
 use diskeyval_sim::draw::{Wishes, draw};
+use diskeyval_sim::internal::draw::kinds::Seed;
 use diskeyval_sim::internal::hunt::run_seed;
 use diskeyval_sim::plan::text::parse_span;
 use diskeyval_sim::run::{Ran, Wanted, run};
@@ -108,7 +109,8 @@ fn golden(line: &str) -> Option<Golden<'_>> {
         faults: None,
         ..Wishes::default()
     };
-    Some(Golden { line, seed: seed.parse().expect("a seed"), wishes, digest })
+    let Seed(seed) = seed.parse().expect("a seed");
+    Some(Golden { line, seed, wishes, digest })
 }
 
 #[test]

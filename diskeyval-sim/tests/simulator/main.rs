@@ -5,6 +5,7 @@
 mod common;
 mod costs;
 mod determinism;
+mod distances;
 mod recordings;
 #[path = "../product/repeats.rs"]
 mod repeats;

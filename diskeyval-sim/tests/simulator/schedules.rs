@@ -19,6 +19,7 @@ use crate::repeats::repeats;
 
 /// These take longer than all others together, so they run only before a release.
 const LONG: &[&str] = &[
+    "a-crowd-is-refused-beside-a-copy.schedule",
     "a-holder-works-through-a-stop.schedule",
     "a-lock-after-a-stopped-clock.schedule",
     "chains-of-three-processes.schedule",
@@ -29,6 +30,7 @@ const LONG: &[&str] = &[
     "thirty-replicas-in-an-outage.schedule",
     "unknown-entry-stays.schedule",
     "unknown-session-is-served.schedule",
+    "votes-wait-for-a-copy.schedule",
 ];
 
 fn folder() -> PathBuf {

@@ -28,7 +28,7 @@ fn an_invalid_history_exits_with_2() {
     assert!(output.stdout.is_empty());
     let complaint = told(&output.stderr);
     assert!(complaint.contains("-: line 2: not a JSON object; it begins: hello ("), "{complaint}");
-    assert!(complaint.contains("docs/src/testing.md"), "{complaint}");
+    assert!(complaint.contains("docs/src/property-tests.md"), "{complaint}");
     assert!(refuses(&["check", "no/such/file"]).contains("no/such/file: "));
     refuses(&["check"]);
 }
@@ -89,6 +89,9 @@ fn invalid_arguments_are_refused_with_a_remedy() {
         ("run --time 3", "say 2s, 1.5s, 300ms, 20us, 5m or 1h"),
         ("run --faults crahs", "power-cut, vanish"),
         ("run --faults crash,,wipe", "power-cut, vanish"),
+        ("run --seed storm:1", "is no kind of run: use standard, load"),
+        ("run --seed init:1152921504606846976", "is not a seed"),
+        ("hunt --seeds init:0..1152921504606846977", "use a smaller range"),
         ("hunt --seeds 5..5", "the second number must be larger"),
         ("hunt --seeds 9..3", "the second number must be larger"),
         ("hunt --seeds 9", "use for example 0..2000"),

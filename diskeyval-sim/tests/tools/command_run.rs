@@ -122,6 +122,28 @@ fn no_history_is_written_if_a_new_cluster_is_forced() {
 }
 
 #[test]
+fn a_faulty_line_is_quoted_as_short_text() {
+    let line = format!("\x1b[2J{}\x07", "ä".repeat(50_000));
+    let schedule = file("escapes.schedule", &format!("diskeyval schedule 1\n{line}"));
+    let history = file("escapes.jsonl", r#"{"\u001b[2J":1}"#);
+    for arguments in [["replay", path(&schedule)], ["check", path(&history)]] {
+        let complaint = refuses(&arguments);
+        assert!(complaint.contains("\\x1b[2J") && complaint.len() < 3000, "{complaint}");
+        assert!(!complaint.trim_end().contains(char::is_control), "{complaint:?}");
+    }
+    assert!(refuses(&["replay", path(&schedule)]).contains("is not understood"));
+}
+
+#[test]
+#[cfg(unix)]
+fn an_endless_file_is_refused_with_the_limit() {
+    for command in ["replay", "explore"] {
+        assert!(refuses(&[command, "/dev/zero"]).contains("limit of 64 MiB"), "{command}");
+    }
+    assert!(refuses(&["check", "/dev/zero"]).contains("line 1: longer than"));
+}
+
+#[test]
 fn an_invalid_schedule_is_refused_with_a_remedy() {
     assert!(refuses(&["replay", "no/such.schedule"]).contains("`sim run --seed 0 --plan` prints a schedule"));
     for (name, lines, remedy) in [
@@ -220,4 +242,13 @@ fn an_event_that_no_seed_reaches_fails_a_hunt_only_on_request() {
     assert!(printed.contains("never reached: ") && printed.ends_with("no rule is violated\n"), "{printed}");
     let printed = prints(1, &["hunt", "--seeds", "1..2", "--require-coverage"]);
     assert!(printed.contains("never reached: "), "{printed}");
+}
+
+#[test]
+fn a_kind_of_run_stands_for_its_seeds() {
+    let plan = |seed: &str| prints(0, &["run", "--seed", seed, "--plan"]);
+    assert_eq!(plan("discovery:7"), plan("9223372036854775815"));
+    let hunted =
+        prints(0, &["hunt", "--seeds", "load:3..", "--time", "1s", "--jobs", "1", "--time-limit", "1ms"]);
+    assert!(hunted.contains(" seeds: load:3.."), "{hunted}");
 }

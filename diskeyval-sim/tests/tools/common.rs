@@ -1,22 +1,16 @@
 //! Runs the command `sim`.
 
 use std::fs;
-use std::io::Write;
 use std::path::PathBuf;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Output};
+use std::time::Duration;
+
+use diskeyval_processes::Process;
 
 /// Runs the command.
 pub(crate) fn sim(arguments: &[&str], input: &str) -> Output {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_sim"))
-        .args(arguments)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .expect("starts");
-    // The command may end before it has read everything.
-    let _ = child.stdin.take().expect("piped").write_all(input.as_bytes());
-    child.wait_with_output().expect("ends")
+    let process = Process::start_piped(Command::new(env!("CARGO_BIN_EXE_sim")).args(arguments));
+    process.expect("starts").finish(input.as_bytes(), Duration::MAX).expect("ends")
 }
 
 pub(crate) fn told(bytes: &[u8]) -> String {

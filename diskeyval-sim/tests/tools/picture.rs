@@ -3,6 +3,8 @@
 //! Needs Chromium (`$CHROMIUM`, the path, or what Playwright has installed). Without it, these tests print a
 //! note and are skipped. `PICTURES=folder` keeps the pages, and takes a screenshot of each.
 
+mod page;
+
 use std::collections::BTreeMap;
 use std::env;
 use std::fs;

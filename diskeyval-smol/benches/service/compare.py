@@ -5,7 +5,8 @@
     python3 compare.py tokio@path/to/an/older/service tokio --only 'far/' --at-least 0.9
 
 Contenders take turns in each round. Figures are medians of the rounds; `ratio` is the median of the ratios of
-the rate to that of the first contender. Costs are for one operation, in all processes but the relay.
+the rate to that of the first contender, and `p99_ratio` that of the 99th percentiles. Costs are for one operation,
+in all processes but the relay. The setting `far-slow-disk` needs a C compiler.
 
     tokio         diskeyval-smol by Node::start, called from tokio tasks
     tokio-driver  the same, with its driver spawned on tokio
@@ -30,26 +31,33 @@ from pathlib import Path
 from statistics import median
 from typing import Any
 
+sys.path.append(str(Path(__file__).resolve().parents[3] / "diskeyval-sim/lab/scripts"))
+from launcher import Launcher, Process, find_program
+
 Figures = dict[str, float]
 
 # A case is SETTING/LOAD/CALLERS: one caller at a follower, one at the leader, or so many over all replicas.
-# `far` is durable, with a delay between the nodes. `lease` and `far-lease` also allow lease reads.
+# `far` is durable, with a delay between the nodes. `lease` and `far-lease` also allow lease reads. `far-slow-disk`
+# also delays each sync. In `get-beside-writes`, each other replica has a caller that writes, and only reads count.
 CASES = {
     "durable": "set/follower set/leader set/64 get/follower get/leader get/64 mixed/64 lock/follower lock/leader "
     "lock/64 hot-lock/6 hot-update/3 hot-update/64 hot-add/64 transaction/follower transaction/64",
     "memory": "set/follower set/leader set/64",
-    "far": "set/follower set/leader get/follower get/leader mixed/64 lock/follower hot-lock/6 hot-update/64 "
-    "transaction/follower",
+    "far": "set/follower set/leader get/follower get/leader get/64 mixed/64 lock/follower lock-drop/follower "
+    "hot-lock/6 hot-update/64 transaction/follower",
+    "far-slow-disk": "get-beside-writes/follower",
     "lease": "lease-get/leader",
     "far-lease": "lease-get/leader",
 }
-MIXED = ["set"] + 9 * ["get"]
-NOT_IN_HIQLITE = {"get", "lease-get", "mixed", "hot-update", "transaction"}
+OPS = {"mixed": ["set"] + 9 * ["get"], "get-beside-writes": ["get"]}
+NOT_IN_HIQLITE = {"get", "get-beside-writes", "lease-get", "mixed", "hot-update", "transaction"}
 LACKS = {
     "hiqlite": NOT_IN_HIQLITE,
     "hiqlite-lazy": NOT_IN_HIQLITE,
-    "etcd": {"hot-add", "lease-get"},
+    # Its syncs bypass the C library, so they cannot be delayed.
+    "etcd": {"hot-add", "lease-get", "lock-drop", "get-beside-writes"},
 }
+NOT_IN_OLDER_PROGRAMS = {"lock-drop"}
 # The columns, with their decimals. `disk_us` is a plain fdatasync just before: a throttled disk shows there.
 COLUMNS = {
     "rate": 0,
@@ -58,6 +66,7 @@ COLUMNS = {
     "highest": 2,
     "p50_us": 0,
     "p99_us": 0,
+    "p99_ratio": 2,
     "cpu_us": 1,
     "switches": 2,
     "entries": 2,
@@ -73,9 +82,14 @@ class Cluster:
     """The processes of one contender. They end with the stack."""
 
     def __init__(self, contender: str, setting: str, port: int, options: argparse.Namespace, stack: ExitStack) -> None:
-        self.name, self.stack = contender, stack
+        self.name = contender
+        self.launcher = stack.enter_context(Launcher(os.path.abspath(options.data)))
         self.kind, _, program = contender.partition("@")
-        self.dir = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.data)))
+        self.lacks = LACKS.get(self.kind, NOT_IN_OLDER_PROGRAMS if program else set())
+        self.dir = self.launcher.directory
+        self.variables = {}
+        if setting.endswith("slow-disk"):
+            self.variables["LD_PRELOAD"] = build_slow_sync(self.dir, options.sync_ms)
         is_far, durable = setting.startswith("far"), setting != "memory"
         host = "127.0.0.2" if is_far else "127.0.0.1"
         setup = {
@@ -87,22 +101,21 @@ class Cluster:
             "secret": secrets.token_hex(32),
         }
 
-        def service(kind: str, nth: int) -> subprocess.Popen[str]:
+        def service(kind: str, nth: int) -> Process:
             own = dict(setup, kind=kind, replica=nth, dir=f"{self.dir}/{nth}")
-            return self.start([program or options.program, json.dumps(own)])
+            return self.start([find_program(program or options.program), json.dumps(own)])
 
         if is_far:
             service("relay", 0)
         self.servers = [self.start_etcd(nth, host, port, durable) for nth in range(3) if self.kind == "etcd"]
         self.replicas = [service(self.kind, nth) for nth in range(3)]
 
-    def start(self, words: list[str]) -> subprocess.Popen[str]:
-        process = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        self.stack.enter_context(process)
-        self.stack.callback(process.kill)
-        return process
+    def start(self, words: list[str]) -> Process:
+        # The answers have megabytes, so they need a buffer.
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": None, "bufsize": -1}
+        return self.launcher.start(*words, log="other", variables=self.variables, **pipes)
 
-    def start_etcd(self, nth: int, host: str, port: int, durable: bool) -> subprocess.Popen[str]:
+    def start_etcd(self, nth: int, host: str, port: int, durable: bool) -> Process:
         flags = {
             "name": f"n{nth}",
             "data-dir": f"{self.dir}/{nth}",
@@ -120,9 +133,11 @@ class Cluster:
 
     def ask(self, orders: list[Any]) -> list[Any]:
         for replica, order in zip(self.replicas, orders, strict=True):
-            print(json.dumps(order), file=replica.stdin, flush=True)
+            assert replica.stdin
+            replica.stdin.write(json.dumps(order).encode() + b"\n")
+            replica.stdin.flush()
         outputs = [replica.stdout for replica in self.replicas if replica.stdout]
-        lines = [output.readline() if select.select([output], [], [], PATIENCE)[0] else "" for output in outputs]
+        lines = [output.readline() if select.select([output], [], [], PATIENCE)[0] else b"" for output in outputs]
         if not all(lines):
             sys.exit(f"{self.name} does not answer {orders[0]}")
         return [json.loads(line) for line in lines]
@@ -150,11 +165,11 @@ class Cluster:
         """Counts in a run of its own, since strace slows the processes."""
         processes, summary = self.replicas + self.servers, self.dir / "strace"
         words = ["strace", "-fc", f"-o{summary}", *(f"-p{process.pid}" for process in processes)]
-        with subprocess.Popen(words, stderr=subprocess.PIPE, text=True) as strace:
+        with self.launcher.start(*words, stderr=subprocess.PIPE) as strace:
             try:
                 for _, line in zip(processes, strace.stderr or (), strict=False):
-                    if "attached" not in line:
-                        sys.exit(line)
+                    if b"attached" not in line:
+                        sys.exit(line.decode())
                 operations = self.measure(load, where, 2)["operations"]
             finally:
                 strace.send_signal(signal.SIGINT)
@@ -170,12 +185,18 @@ class Cluster:
             # followers, a leader batches the appends of the last, unless that one has the caller.
             calling = leader if where == "leader" else max({0, 1, 2} - {leader})
             callers = [[0] if nth == calling else [] for nth in range(3)]
-        ops, disk_us, earlier = MIXED if load == "mixed" else [load], probe(self.dir), self.threads()
-        took = max(self.ask([{"run": {"ops": ops, "callers": own, "seconds": seconds}} for own in callers]))
+        runs = [{"ops": OPS.get(load, [load]), "callers": own, "seconds": seconds} for own in callers]
+        measured = [nth for nth in range(3) if callers[nth]]
+        if load == "get-beside-writes":
+            for nth in {0, 1, 2} - set(measured):
+                runs[nth].update(ops=["set"], callers=[1 + nth])
+        disk_us, earlier = probe(self.dir), self.threads()
+        durations = self.ask([{"run": run} for run in runs])
+        took = max(durations[nth] for nth in measured)
         later, (_, after) = self.threads(), self.statuses()
-        results = [caller for replica in self.ask(3 * ["results"]) for caller in replica]
-        micros = sorted(micro for caller in results for micro in caller["micros"])
-        errors = [error for caller in results for error in caller["errors"]]
+        results = self.ask(3 * ["results"])
+        micros = sorted(micro for nth in measured for caller in results[nth] for micro in caller["micros"])
+        errors = [error for replica in results for caller in replica for error in caller["errors"]]
         if errors:
             print(f"{self.name} {load}/{where}: {len(errors)} errors, such as: {errors[0]}", file=sys.stderr)
         if not micros:
@@ -194,6 +215,13 @@ class Cluster:
         return dict(rate=count / took, operations=count, errors=len(errors), **times, **each)
 
 
+def build_slow_sync(directory: Path, sync_ms: float) -> str:
+    """Returns the path of a library that delays each sync."""
+    source, library = Path(__file__).parent / "slow_sync.c", (directory / "slow_sync.so").resolve()
+    subprocess.run(["cc", "-shared", "-fPIC", f"-DSYNC_MICROS={sync_ms * 1000:.0f}", "-o", library, source], check=True)
+    return str(library)
+
+
 def probe(directory: Path) -> float:
     """Returns the microseconds of a small write with fdatasync."""
     times = []
@@ -208,14 +236,16 @@ def probe(directory: Path) -> float:
 
 def compare(clusters: list[Cluster], case: str, options: argparse.Namespace) -> Iterator[tuple[str, Figures]]:
     _, load, where = case.split("/")
-    able = [cluster for cluster in clusters if load not in LACKS.get(cluster.kind, ())]
+    able = [cluster for cluster in clusters if load not in cluster.lacks]
     rounds: dict[Cluster, list[Figures]] = {cluster: [] for cluster in able}
     for number in range(options.rounds):
         for cluster in able[:: -1 if number % 2 else 1]:
             rounds[cluster].append(cluster.measure(load, where, options.seconds))
     for cluster, own in rounds.items():
-        ratios = [one["rate"] / first["rate"] for one, first in zip(own, rounds[able[0]], strict=True)]
+        pairs = list(zip(own, rounds[able[0]], strict=True))
+        ratios = [one["rate"] / first["rate"] for one, first in pairs]
         figures = {name: median(one[name] for one in own) for name in own[0]}
+        figures["p99_ratio"] = median(one["p99_us"] / max(first["p99_us"], 1) for one, first in pairs)
         figures["errors"] = sum(one["errors"] for one in own)
         if options.system_calls:
             figures["syscalls"] = cluster.system_calls(load, where)
@@ -228,7 +258,7 @@ def show(case: str, contender: str, figures: Figures, as_json: bool) -> None:
         print(json.dumps(dict(case=case, contender=contender, **rounded)), flush=True)
     else:
         cells = (f"{figures[name]:.{places}f}" if name in figures else "-" for name, places in COLUMNS.items())
-        print(f"{case:29}{''.join(f'{cell:>9}' for cell in cells)}  {contender}", flush=True)
+        print(f"{case:41}{''.join(f'{cell:>10}' for cell in cells)}  {contender}", flush=True)
 
 
 def cases_of(setting: str, pattern: str) -> list[str]:
@@ -243,6 +273,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--seconds", type=float, default=0.25, help="of one contender in one round")
     parser.add_argument("--delay-ms", type=float, default=1, help="in each direction, in the setting `far`")
+    parser.add_argument("--sync-ms", type=float, default=20, help="added to each sync, in `far-slow-disk`")
     parser.add_argument("--data", default=".", help="a directory on the disk to measure")
     parser.add_argument("--port", type=int, default=28000, help="the first of six ports for each contender")
     parser.add_argument("--json", action="store_true", help="print a line of JSON for each row")
@@ -253,7 +284,7 @@ def main() -> None:
         parser.error(f"no case matches {options.only}; a name is like durable/set/follower")
     failed = []
     if not options.json:
-        print(f"{'case':29}{''.join(f'{name:>9}' for name in COLUMNS)}  contender")
+        print(f"{'case':41}{''.join(f'{name:>10}' for name in COLUMNS)}  contender")
     for setting in CASES:
         cases = cases_of(setting, options.only)
         if not cases:

@@ -3,12 +3,11 @@
 use std::pin::pin;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
-use diskeyval_core::FileName;
+use diskeyval_core::{DiskDone, DiskError, DiskOp, FileName};
 use diskeyval_host::dev_cluster;
 use futures_lite::future::{block_on, poll_once};
 
 use super::*;
-use crate::store::Node;
 
 /// A disk with room for the superblock, but for no segment. It notifies the test of each refusal. Dropping
 /// it releases the directory first.
@@ -35,7 +34,8 @@ fn a_start_that_waits_for_room_ends_when_it_is_dropped() {
     let (sender, refused) = channel();
     let on = |directory| Full { beneath: Files::new(directory), refused: sender };
     let (started, driver) = block_on(start_with(Some(listener), config, on)).expect("it can be made");
-    let start = smol::spawn(Node::spawn((started, driver)));
+    Smol::spawn(driver).expect("it has a thread");
+    let start = smol::spawn(async move { started.wait_open().await });
     refused.recv().expect("it asks for room");
     assert!(block_on(start.cancel()).is_none(), "it has not started");
     // The node retries until it is stopped.
@@ -67,7 +67,7 @@ fn a_node_has_not_ended_while_a_disk_operation_uses_its_directory() {
     let driven = smol::spawn(driver);
     has_begun.recv().expect("it reads its files");
     block_on(driven.cancel());
-    let mut ended = pin!(started.inner.shared.ended());
+    let mut ended = pin!(started.end());
     assert!(block_on(poll_once(&mut ended)).is_none(), "the directory is in use");
     drop(hold);
     block_on(ended);

@@ -8,22 +8,16 @@ mod example;
 mod process {
     use std::io::{Read, Write};
     use std::net::{SocketAddr, TcpStream};
-    use std::process::{Child, Command, Stdio};
+    use std::process::{Command, Stdio};
 
-    use diskeyval_sim::internal::processes::free_address;
+    use diskeyval_processes::{Process, Signal, free_address};
 
     use crate::common::{AGES, until};
 
     struct Service {
-        child: Child,
+        child: Process,
         address: SocketAddr,
         dir: tempfile::TempDir,
-    }
-
-    impl Drop for Service {
-        fn drop(&mut self) {
-            _ = self.child.kill();
-        }
     }
 
     impl Service {
@@ -32,7 +26,7 @@ mod process {
             let this = std::env::current_exe().expect("it runs");
             let mut service = Command::new(this.with_file_name("../examples/axum_service"));
             service.envs(variables.iter().copied()).env("HTTP", address.to_string());
-            let child = service.current_dir(&dir).stderr(Stdio::null()).spawn();
+            let child = Process::start(service.current_dir(&dir).stderr(Stdio::null()));
             Service { child: child.expect("`cargo test` has built the examples"), address, dir }
         }
 
@@ -54,8 +48,7 @@ mod process {
         }
 
         fn ends_at_sigterm(mut self) {
-            let killed = Command::new("sh").args(["-c", &format!("kill {}", self.child.id())]).status();
-            assert!(killed.expect("a shell").success());
+            self.child.signal(Signal::TERM).expect("it runs");
             assert!(self.child.wait().expect("it ends").success());
         }
     }

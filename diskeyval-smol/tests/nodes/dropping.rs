@@ -116,6 +116,8 @@ async fn drop_calls_of_any_store(store: &AnyStore) {
         store.update("k", |_| "v");
         store.try_update("k", |_| Ok::<_, Error>(("v", ())));
         store.transaction(|tx| tx.get("k").and(tx.get("n")).map(|_| tx.delete("k")));
+        store.transaction_with_commit(|tx| tx.get("k").map(|_| tx.append("feed/", "v")));
+        store.append("feed/", "v");
         store.get("k");
         store.get_with("k", Read::Local);
         store.exists("k");
@@ -288,7 +290,9 @@ fn async_methods(folder: &Path) -> Vec<(String, bool)> {
 
 #[test]
 fn every_async_method_says_what_dropping_it_does_and_is_called_here() {
-    let methods = async_methods(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let folders = ["src", "../diskeyval-core/host/src/store"];
+    let methods = folders.map(|folder| async_methods(&root.join(folder))).concat();
     assert!(methods.len() > 80, "{methods:?}");
     for (name, is_documented) in methods {
         assert!(is_documented, "`{name}` needs a section `# Cancellation`");

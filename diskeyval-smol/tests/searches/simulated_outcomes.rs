@@ -34,8 +34,9 @@ fn seen<T>(result: Result<T, Error>) -> Result<T, Error> {
 
 /// Returns the outcomes in the rows of the manual's table that end with this text.
 fn listed(end: &str) -> BTreeSet<String> {
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/src/simulator.md"))
-        .expect("the manual");
+    let page =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/internals/simulator.md"))
+            .expect("the manual");
     let section =
         page.split("\n## ").find(|section| section.starts_with("Outcomes of calls")).expect("the section");
     let cells = section.lines().filter(|row| row.ends_with(end)).filter_map(|row| row.split('|').nth(2));

@@ -1,4 +1,5 @@
-//! This adapter, as the suites start it. They send requests from threads of its own, which block on each answer.
+//! This adapter, as the suites start it. They send requests from threads of its own, which block on each
+//! answer.
 
 use std::time::Duration;
 
@@ -22,6 +23,14 @@ impl Adapter for Smol {
     /// The pool of `unblock`, which keeps as many threads as were ever busy at once.
     fn is_of_the_process(&self, thread: &str) -> bool {
         thread.starts_with("blocking-")
+    }
+}
+
+impl conformance::api::OnRuntime for Smol {
+    type Adapter = diskeyval_smol::kind::Smol;
+
+    fn block_on<T>(future: impl Future<Output = T>) -> T {
+        block_on(future)
     }
 }
 

@@ -1,7 +1,6 @@
 //! The suites that every adapter has to pass. They start this program again, so it has no test harness.
 
 mod adapter;
-mod api;
 #[path = "../common/mod.rs"]
 mod common;
 mod leaks;
@@ -15,13 +14,13 @@ use diskeyval_sim::conformance::{self, certificates, duties};
 fn main() -> ExitCode {
     let all: &[suites::Suite] = &[
         ("conformance", || conformance::main(&adapter::Smol)),
-        ("api", || conformance::api::main(&api::calls::Tested)),
+        ("api", || conformance::api::main(&adapter::Smol)),
         ("certificates", || certificates::main(&adapter::Smol, certificates::Log::Tracing)),
         ("duties", || duties::main(&adapter::Smol)),
         // A signal concerns the whole process.
         #[cfg(unix)]
         ("broken-pipe", || {
-            conformance::api::break_connections(&api::calls::Tested);
+            conformance::api::break_connections(&adapter::Smol);
             ExitCode::SUCCESS
         }),
         ("leaks", leaks::main),

@@ -358,7 +358,7 @@ impl Driver {
 
 fn kind_of(request: &Request) -> &'static str {
     match request {
-        Request::Write(_) => "write",
+        Request::Write(_) | Request::Batch(_) => "write",
         Request::Get { .. } => "read",
         Request::View => "view",
         Request::Status => "status",
@@ -373,7 +373,7 @@ fn kind_of(request: &Request) -> &'static str {
 
 fn kind_of_answer(answer: &Answer) -> &'static str {
     match answer {
-        Answer::Written(_) => "write",
+        Answer::Written(_) | Answer::Batched(_) => "write",
         Answer::Read(_) => "read",
         Answer::View(_) => "view",
         Answer::Status(_) => "status",

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,6 +24,7 @@ use crate::log::{self, debug, error, warn};
 use crate::net::connections::Connections;
 use crate::net::io::Io;
 use crate::net::loopback::Loopback;
+use crate::threads::spawn_thread;
 
 /// How long pending disk operations may take when the node ends.
 const LAST_OPERATIONS: Duration = Duration::from_secs(5);
@@ -38,8 +39,8 @@ type Deliver = dyn Fn(&[Event], &mut dyn FnMut()) + Send + Sync;
 ///
 /// Then drop the sockets, and call [`finish`](Driver::finish).
 ///
-/// Dropping the driver before ends the node as [`StopReason::Crashed`], without notice to its peers. A disk operation under way keeps the
-/// directory locked until it is done.
+/// Dropping the driver before ends the node as [`StopReason::Crashed`], without notice to its peers. A disk
+/// operation under way keeps the directory locked until it is done.
 #[must_use = "the node runs only while this takes turns"]
 pub struct Driver {
     turns: Turns<Promise>,
@@ -92,7 +93,8 @@ impl Driver {
         })
     }
 
-    /// Returns how long the adapter may wait. Call this before each wait: only afterwards does a request call `wake`.
+    /// Returns how long the adapter may wait. Call this before each wait: only afterwards does a request call
+    /// `wake`.
     pub fn max_wait(&self) -> Duration {
         let deadline = self.connections.deadline();
         if self.end.is_some() {
@@ -105,8 +107,8 @@ impl Driver {
             .max_wait(deadline.into_iter().chain(self.file_check.as_ref().map(|check| check.due_at)).min())
     }
 
-    /// Handles what has arrived, without blocking. Returns why the node has ended, once it has and all its connections are closed.
-    /// A panic halts the node with [`Fault::Crashed`], and does not reach the caller.
+    /// Handles what has arrived, without blocking. Returns why the node has ended, once it has and all its
+    /// connections are closed. A panic halts the node with [`Fault::Crashed`], and does not reach the caller.
     pub fn turn(&mut self, io: &mut dyn Io) -> Option<StopReason> {
         note_driver_thread();
         match catch_unwind(AssertUnwindSafe(|| self.step(io))) {
@@ -114,7 +116,8 @@ impl Driver {
             Ok(Some(end)) => self.begin_end(io, end),
             Err(panic) => {
                 let (node, what) = (&self.ending.shared.about.id, panic_message(&*panic));
-                error!(target: log::TURNS, %node, what, "the driver has panicked, which is a bug: the node stops");
+                error!(target: log::TURNS, %node, what, "the driver has panicked, which is a bug: the node \
+                    stops");
                 let crash = StopReason::Halted(Fault::Crashed { why: format!("a panic: {what}") });
                 // Closing the connections may panic again and again. An earlier fault is the better reason.
                 if self.end.is_some() {
@@ -127,17 +130,19 @@ impl Driver {
         self.end.as_ref().filter(|_| self.connections.count() == 0).cloned()
     }
 
-    /// Waits for the last disk operations, releases the directory, and tells the handles that the node has ended. If the disk does not
-    /// answer, this blocks for 5 s.
+    /// Waits for the last disk operations, releases the directory, and tells the handles that the node has
+    /// ended. If the disk does not answer, this blocks for 5 s.
     pub fn finish(mut self) {
         let Some(end) = self.end.take() else { return };
         let recordings = self.turns.finish_recordings(&end);
         let node = &self.ending.shared.about.id;
         if let connections @ 1.. = self.connections.cut_off {
-            warn!(target: log::CONNECTIONS, %node, connections, "cut off while closing: the other ends did not close in time");
+            warn!(target: log::CONNECTIONS, %node, connections, "cut off while closing: the other ends did \
+                not close in time");
         }
         if self.disk.as_mut().is_some_and(|disk| !disk.finish(LAST_OPERATIONS)) {
-            warn!(target: log::TURNS, %node, "the disk does not answer: its directory stays in use until it does");
+            warn!(target: log::TURNS, %node, "the disk does not answer: its directory stays in use until it \
+                does");
         }
         recordings.wait();
         debug!(target: log::TURNS, %node, ?end, "the node has ended");
@@ -195,9 +200,9 @@ impl FileCheck {
         self.due_at = now + self.interval;
         if self.thread.as_ref().is_none_or(JoinHandle::is_finished) {
             let (shared, budget) = (shared.clone(), self.interval);
-            let thread = thread::Builder::new().name(format!("dkv-{}-certs", shared.about.id));
+            let name = format!("dkv-{}-certs", shared.about.id);
             // Without a thread, the next check tries again.
-            self.thread = thread.spawn(move || shared.look_at_files(budget)).ok();
+            self.thread = spawn_thread(&name, move || shared.look_at_files(budget)).ok();
         }
     }
 }
@@ -282,7 +287,7 @@ impl Adapter for Effects<'_> {
         if !(events.is_empty() && answers.is_empty()) {
             self.shared.subscribers.publish(events);
             (self.deliver)(events, &mut || {
-                answers.drain(..).for_each(|(promise, answer)| promise.keep(answer))
+                answers.drain(..).for_each(|(promise, answer)| promise.answer(answer))
             });
         }
     }

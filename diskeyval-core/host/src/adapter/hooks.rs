@@ -1,14 +1,15 @@
-//! The parts of [`start`](super::start), and what the adapters of this project change in them for speed and for tests. No duty of a node
-//! may depend on a hook: `diskeyval-core` exports none of them.
+//! The parts of [`start`](super::start), and what the adapters of this project change in them for speed and
+//! for tests. No duty of a node may depend on a hook: `diskeyval-core` exports none of them.
 
 use std::io;
 use std::net::TcpListener;
 use std::sync::Arc;
 
-use diskeyval_proto::{Config, Engine, Event, Limits};
+use diskeyval_proto::{Config, DiskDone, DiskError, DiskOp, Engine, Event, Limits};
 
 use super::{Driver, Io, Ports, Started};
 use crate::api::handle::{Handle, NodeInfo, NodeShared, Runtime};
+use crate::blocking::{Latch, Opener};
 use crate::disk::directory::Directory;
 use crate::disk::files::DiskBackend;
 use crate::disk::thread::DiskThread;
@@ -24,7 +25,8 @@ use crate::ports::control::Control;
 use crate::ports::monitor::Monitor;
 use crate::ports::redis::{PortWait, RedisPort};
 
-/// Creates a node with a chosen implementation of the disk, and returns it with its limits. Its ports are bound, but not served.
+/// Creates a node with a chosen implementation of the disk, and returns it with its limits. Its ports are
+/// bound, but not served.
 ///
 /// # Errors
 /// As [`start`](super::start).
@@ -54,13 +56,28 @@ pub fn assemble<B: DiskBackend>(
         shared.directory = Arc::downgrade(directory.shared());
     }
     let shared = Arc::new(shared);
-    let disk = directory.map(|directory| DiskThread::start(&node, backend(directory), shared.inbox.waker()));
+    let (directory_free, opener) = Latch::new();
+    let backend = directory.map(|directory| Watched { backend: backend(directory), _opener: opener });
+    let disk = backend.map(|backend| DiskThread::start(&node, backend, shared.inbox.waker()));
     let disk = disk.transpose().map_err(|source| StartError::io("start a thread", source))?;
     let mut connections =
         Connections::new(node, false, policy, handshake_timeout, &limits, shared.inbox.waker());
     connections.loopback = Loopback::new(config, local_addr);
     let driver = Driver::new(shared.clone(), turns, connections, disk)?;
-    Ok((Started { handle: Handle::new(shared, config.proposal_timeout), driver, ports }, limits))
+    let handle = Handle::new(shared, config.proposal_timeout);
+    Ok((Started { handle, driver, ports, local_addr, directory_free }, limits))
+}
+
+/// A disk that opens a latch after it has released its directory: the fields are dropped in their order.
+struct Watched<B> {
+    backend: B,
+    _opener: Opener,
+}
+
+impl<B: DiskBackend> DiskBackend for Watched<B> {
+    fn perform(&mut self, what: DiskOp) -> Result<DiskDone, DiskError> {
+        self.backend.perform(what)
+    }
 }
 
 /// Starts the threads of the ports. That of the Redis port waits by `wait`.

@@ -38,6 +38,10 @@ impl Ports {
         self.redis.iter().for_each(RedisPort::close);
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.control.is_none() && self.monitor.is_none() && self.redis.is_none()
+    }
+
     /// Returns the address of the monitor, with its real port.
     pub fn monitor_addr(&self) -> Option<SocketAddr> {
         self.monitor.as_ref().map(Monitor::local_addr)

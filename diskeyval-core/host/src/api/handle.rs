@@ -1,11 +1,13 @@
-//! The calls of a program, defined once for all adapters, for nodes and for clients.
+//! The requests and procedures of a node or client. Programs, the commands of operators and the simulator
+//! share them.
 //!
 //! ```text
-//! adapter: names, docs, and how to wait ──▶ Handle: typed calls and procedures ──▶ Inbox ──▶ the engine's driver
+//! store/: the calls of programs ──▶ Handle: requests and procedures ──▶ Inbox ──▶ the engine's driver
 //! ```
 //!
-//! A call is one request, and returns a [`Pending`]. A procedure consists of several, and is an `async fn`: it takes the time
-//! from its [`NodeShared`], and pauses by the [`Runtime`] of the adapter. So a simulation can run it, too.
+//! A call is one request, and returns a [`Pending`]. A procedure consists of several, and is an `async fn`:
+//! it takes the time from its [`NodeShared`], and pauses by the [`Runtime`] of the adapter. So a simulation
+//! can run it, too.
 
 mod block_on;
 mod certificates;
@@ -19,6 +21,7 @@ mod locks;
 mod members;
 mod mirror;
 mod pending;
+mod pins;
 mod predecessor;
 mod published;
 mod ranges;
@@ -56,6 +59,9 @@ pub use mirror::{Mirror, MirrorView};
 #[cfg(feature = "inspect")]
 pub(crate) use pending::simulated::{DropWatch, reset_yields};
 pub use pending::{Pending, Promise, ReadAnswer};
+pub(crate) use pins::Pinned;
+pub use pins::Pins;
+use pins::Readers;
 pub use published::Published;
 use releases::Releases;
 pub(crate) use releases::note_driver_thread;
@@ -65,6 +71,7 @@ pub(crate) use shutdown::stop_after_holders;
 pub use subscription::{Subscribers, Subscription};
 pub use transaction::Transaction;
 use transaction::TransactionQueues;
+pub(crate) use transaction::key_in_the_way;
 use watchdog::TimedCalls;
 pub(crate) use watchdog::Watchdog;
 pub use watcher::Watcher;
@@ -91,7 +98,7 @@ macro_rules! answered {
         }
     };
 }
-use answered;
+pub(crate) use answered;
 
 /// The timers and the clock of an adapter, for procedures.
 pub trait Runtime: Send + Sync {
@@ -104,12 +111,16 @@ pub trait Runtime: Send + Sync {
     }
 }
 
+/// Keeps a node or client running for as long as a lease, a watcher or the like exists. `None` keeps nothing.
+pub(crate) type KeepAlive = Option<Arc<dyn fmt::Debug + Send + Sync>>;
+
 /// A timer: the future of [`Runtime::sleep`].
 pub type Sleep = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
 
 /// Waits for a future, for `span` at most. Returns `None` if it was not ready by then.
 pub async fn within<T>(runtime: &dyn Runtime, span: Duration, future: impl Future<Output = T>) -> Option<T> {
-    let (mut future, mut late) = (pin!(future), None);
+    let mut future = pin!(future);
+    let mut late = None;
     let both = poll_fn(|context| {
         if let Poll::Ready(found) = future.as_mut().poll(context) {
             return Poll::Ready(Some(found));
@@ -151,6 +162,7 @@ pub struct NodeShared {
     /// Each registration that watches its key has a clone.
     watching_registrations: Arc<()>,
     transaction_queues: TransactionQueues,
+    readers: Mutex<Readers>,
     flight: Option<FlightHandle>,
     /// Weak, so that a handle does not keep the volume busy after its node has ended.
     pub(crate) directory: Weak<DataDirectory>,
@@ -221,6 +233,7 @@ impl NodeShared {
             latest_revision: Arc::default(),
             watching_registrations: Arc::default(),
             transaction_queues: TransactionQueues::default(),
+            readers: Mutex::new(Readers::new(limits.buffer_bytes)),
             flight: None,
             directory: Weak::new(),
             #[cfg(feature = "inspect")]
@@ -228,10 +241,13 @@ impl NodeShared {
         }
     }
 
-    /// Lets handles read the flight recorder of a node. The recorder then also measures how long requests wait for a turn.
+    /// Lets handles read the flight recorder of a node. The recorder then also measures how long requests
+    /// wait for a turn.
     #[must_use]
     pub fn with_flight(self, flight: Option<FlightHandle>) -> NodeShared {
-        flight.iter().for_each(|flight| self.inbox.set_clock(flight.clock()));
+        if let Some(flight) = &flight {
+            self.inbox.set_clock(flight.clock());
+        }
         NodeShared { flight, ..self }
     }
 
@@ -275,29 +291,35 @@ impl NodeShared {
 
 impl fmt::Debug for NodeShared {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Link").field("about", &self.about).finish_non_exhaustive()
+        f.debug_struct("NodeShared").field("about", &self.about).finish_non_exhaustive()
     }
 }
 
 /// Sends requests to a node or a client. A handle does not keep the node running.
+///
+/// Programs use a [`Store`](crate::store::Store), which documents the calls. Here, a call that returns a
+/// [`Pending`] is sent at once.
 #[derive(Clone, Debug)]
 pub struct Handle {
     shared: Arc<NodeShared>,
     budget: Duration,
-    /// Whether the program has chosen the time limit for this handle. Otherwise `budget` is the default for reads and writes.
+    /// Whether the program has chosen the time limit for this handle. Otherwise `budget` is the default for
+    /// reads and writes.
     is_explicit: bool,
     is_measured: bool,
     /// What writes do to the expiry of their keys, if the program has chosen that.
-    pub(super) expiry: Option<Expiry>,
+    pub(crate) expiry: Option<Expiry>,
 }
 
 impl Handle {
-    /// Returns a handle whose reads and writes take `budget` at most. Snapshots and membership changes may take longer.
+    /// Returns a handle whose reads and writes take `budget` at most. Snapshots and membership changes may
+    /// take longer.
     pub fn new(shared: Arc<NodeShared>, budget: Duration) -> Handle {
         Handle { shared, budget, is_explicit: false, is_measured: true, expiry: None }
     }
 
-    /// Returns the flight recording, also after the node has ended; `None` if the node has no flight recorder.
+    /// Returns the flight recording, also after the node has ended; `None` if the node has no flight
+    /// recorder.
     pub fn record(&self) -> Option<FlightRecording> {
         self.shared.flight.as_ref()?.recording("it was asked for")
     }
@@ -324,19 +346,21 @@ impl Handle {
         self.with_timeout(if self.is_explicit { self.budget } else { self.budget.max(needed) })
     }
 
-    /// Returns a handle whose next request ends at this time at the latest. The requests of one call share its time limit this way.
-    pub(super) fn until(&self, end: Instant) -> Handle {
+    /// Returns a handle whose next request ends at this time at the latest. The requests of one call share
+    /// its time limit this way.
+    pub(crate) fn until(&self, end: Instant) -> Handle {
         self.with_timeout(end.since(self.now()))
     }
 
-    /// Shortens the time of a periodic task by less than a sixth, so that it ends together with others and they share a turn.
+    /// Shortens the time of a periodic task by less than a sixth, so that it ends together with others and
+    /// they share a turn.
     fn coalesced(&self, span: Duration) -> Duration {
         let now = self.now();
         (now + span).coalesced(span / 6).since(now)
     }
 
     /// Returns when a call that begins now has to end.
-    pub(super) fn deadline(&self) -> Instant {
+    pub(crate) fn deadline(&self) -> Instant {
         self.now() + self.budget
     }
 
@@ -352,7 +376,8 @@ impl Handle {
 
     /// Sends a request. `read` extracts the result from the answer.
     pub fn ask<T>(&self, request: Request, read: ReadAnswer<T>) -> Pending<T> {
-        if let Request::Get { key, read: freshness @ (Read::Local | Read::Lease) } = &request
+        if let Request::Get { key, read: freshness @ (Read::Local | Read::Lease | Read::AtLeast(_)) } =
+            &request
             && !self.is_forked()
             && let Some(found) = self.shared.inbox.local_reads.get(key, *freshness, || self.now())
         {
@@ -382,7 +407,8 @@ impl Handle {
         pending
     }
 
-    /// Sends any request, and waits for its whole answer. An error of the adapter is returned as an answer, too.
+    /// Sends any request, and waits for its whole answer. An error of the adapter is returned as an answer,
+    /// too.
     pub async fn answer(&self, request: Request) -> Answer {
         let asked = request.clone();
         self.ask(request, |answer| Some(Ok(answer))).await.unwrap_or_else(|why| asked.refused(why))
@@ -411,8 +437,8 @@ impl Handle {
         }
     }
 
-    /// Returns `true` in a forked child of the process that runs the node. There, the node counts as halted with
-    /// [`Fault::Forked`](diskeyval_proto::Fault::Forked).
+    /// Returns `true` in a forked child of the process that runs the node. There, the node counts as halted
+    /// with [`Fault::Forked`](diskeyval_proto::Fault::Forked).
     #[inline]
     pub fn is_forked(&self) -> bool {
         self.shared.process.has_forked()

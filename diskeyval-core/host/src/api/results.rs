@@ -1,7 +1,8 @@
 //! The results of calls of a node, and the serialization of typed values.
 
 use bytes::Bytes;
-use diskeyval_proto::{BatchResult, Error, OpResult, Outcome, Refusal};
+use diskeyval_proto::internal::appended_key;
+use diskeyval_proto::{BatchResult, Error, IntoBytes, OpResult, Outcome, Refusal};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -10,6 +11,13 @@ use serde::de::DeserializeOwned;
 pub struct Commit {
     /// The revision of the write: its index in the log, and a fencing token.
     pub revision: u64,
+}
+
+impl Commit {
+    /// Returns the key of an append with this prefix. `nth` counts all appends of the write, from 0.
+    pub fn appended(&self, prefix: impl IntoBytes, nth: u16) -> Bytes {
+        appended_key(&prefix.into_bytes(), self.revision, nth)
+    }
 }
 
 /// The result of a committed removal of a key.

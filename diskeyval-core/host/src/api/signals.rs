@@ -1,6 +1,7 @@
 //! Ends the nodes of a process in order when it gets SIGTERM or SIGINT.
 //!
-//! Signals belong to the process, so there is one thread for all nodes. Nothing is installed before the first [`SignalGuard`].
+//! Signals belong to the process, so there is one thread for all nodes. Nothing is installed before the first
+//! [`SignalGuard`].
 
 mod receiver;
 
@@ -20,11 +21,13 @@ use crate::error::StartError;
 use crate::fork::ForkGuard;
 use crate::log::{self, info, warn};
 use crate::sync::lock;
+use crate::threads::spawn_thread;
 pub(crate) use receiver::{EndedBy, Receiver};
 
 const SIGNALS: [c_int; 2] = [SIGINT, SIGTERM];
 
-/// A node that ends may hand over for any time, but it answers within this one, unless its driver does not run.
+/// A node that ends may hand over for any time, but it answers within this one, unless its driver does not
+/// run.
 const STOP_LIMIT: Duration = Duration::from_secs(15);
 
 static PROCESS: Mutex<Process> = Mutex::new(Process { receiver: None, nodes: Vec::new() });
@@ -35,9 +38,13 @@ struct Process {
     nodes: Vec<Weak<NodeShared>>,
 }
 
-/// The result of [`Handle::end_on_signals`]. Before a signal, dropping it does nothing. After a signal, dropping it blocks until the node
-/// has ended, so a `main` that returns does not cut the handover short.
-#[must_use = "keep it until `main` returns"]
+/// The result of [`end_on_signals`](crate::store::Store::end_on_signals). Keep it in a variable of `main`.
+///
+/// Before a signal, dropping it does nothing, and the handlers stay. After a signal, dropping it ends the
+/// node as `end_on_signals` describes, and blocks until then. So a `main` that returns because a call was
+/// refused does not cut the handover short. If the same thread polls the `Driver`, await
+/// [`end`](crate::store::Store::end) before.
+#[must_use = "keep it until `main` returns, as in `let _signals = node.end_on_signals()?;`"]
 #[derive(Debug)]
 pub struct SignalGuard {
     shared: Weak<NodeShared>,
@@ -46,8 +53,8 @@ pub struct SignalGuard {
 }
 
 impl Handle {
-    /// Ends this node or client, and then the process, at SIGTERM or SIGINT. Its locks count as lost, it hands its role over, and the
-    /// process then dies of the signal. `end_on_signals` of the two adapters has the details.
+    /// Ends this node or client, and then the process, at SIGTERM or SIGINT.
+    /// [`Store::end_on_signals`](crate::store::Store::end_on_signals) has the details.
     ///
     /// # Errors
     /// [`StartError::Io`]: the operating system cannot create a thread or a file descriptor.
@@ -76,8 +83,25 @@ impl Handle {
 }
 
 impl SignalGuard {
-    /// Completes at the first signal. If the future exists at that time, or within 5 s of it, the signal ends nothing: the program has to
-    /// end its nodes and the process.
+    /// Completes when the process gets SIGTERM or SIGINT, for a program with a graceful shutdown of its own.
+    ///
+    /// A signal that arrives while the future exists ends neither the node nor the process. The program
+    /// finishes its work, and awaits [`end`](crate::store::Store::end). It keeps its locks meanwhile. A
+    /// second Ctrl-C still ends the process at once.
+    ///
+    /// ```no_run
+    /// # async fn example(node: diskeyval_smol::Node, listener: tokio::net::TcpListener) -> Result<(), Box<dyn std::error::Error>> {
+    /// let signals = node.end_on_signals()?;
+    /// axum::serve(listener, axum::Router::new()).with_graceful_shutdown(signals.wait()).await?;
+    /// node.end().await;
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// # Cancellation
+    /// While no future exists, a signal is kept for the next one for 5 s, so a loop with `select!` can finish
+    /// its job. After that, the signal ends the node and the process. For longer jobs, pin one future outside
+    /// the loop.
     pub fn wait(&self) -> impl Future<Output = ()> + Send + 'static + use<> {
         self.receiver.clone().wait()
     }
@@ -107,12 +131,13 @@ impl Drop for SignalGuard {
 fn install() -> io::Result<Arc<Receiver>> {
     let (first_signal, receiver) = (first_signal()?, Arc::<Receiver>::default());
     let of_thread = receiver.clone();
-    thread::Builder::new().name("dkv-signals".into()).spawn(move || handle(first_signal(), &of_thread))?;
+    spawn_thread("dkv-signals", move || handle(first_signal(), &of_thread))?;
     exit_at_second_interrupt()?;
     Ok(receiver)
 }
 
-/// Lets a second Ctrl-C end the process at once. SIGTERM never does: a start script and its platform may each send one.
+/// Lets a second Ctrl-C end the process at once. SIGTERM never does: a start script and its platform may each
+/// send one.
 ///
 /// # Errors
 /// The handler cannot be installed.
@@ -151,7 +176,8 @@ fn handle(signal: c_int, receiver: &Receiver) {
     receiver.receive();
     if wait(receiver.ended_by(&Blocking)) == EndedBy::Library {
         let name = low_level::signal_name(signal).unwrap_or("a signal");
-        info!(target: log::SIGNALS, "received {name}: the process ends after its nodes, or at a second Ctrl-C");
+        info!(target: log::SIGNALS, "received {name}: the process ends after its nodes, or at a second \
+            Ctrl-C");
         let nodes: Vec<_> = lock(&PROCESS).nodes.iter().filter_map(Weak::upgrade).collect();
         end_all(&nodes);
         // The first process of a container cannot die of its own signal.
@@ -173,7 +199,8 @@ fn end_all(nodes: &[Arc<NodeShared>]) {
         let ended = || shared.published.wait(|state| state.end.as_ref().map(drop));
         while wait(within(&Blocking, STOP_LIMIT, ended())).is_none() {
             if wait(within(&Blocking, STOP_LIMIT, handle.status())).is_none() {
-                warn!(target: log::SIGNALS, "a node has not ended, and does not answer: keep its driver running until it has ended");
+                warn!(target: log::SIGNALS, "a node has not ended, and does not answer: keep its driver \
+                    running until it has ended");
                 break;
             }
         }

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::api::results::{decode, encode};
-pub use codec::Codec;
+pub(crate) use codec::Codec;
 
 /// How values of a Rust type are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,7 +56,8 @@ impl Encoding {
     /// Deserializes the value of a key, and keeps its revision.
     ///
     /// # Errors
-    /// [`Refusal::Codec`] if the value is not a `T`. The error names the key and the type, and never contains the value.
+    /// [`Refusal::Codec`] if the value is not a `T`. The error names the key and the type, and never contains
+    /// the value.
     pub fn decode<T: DeserializeOwned>(self, key: &[u8], found: &Versioned) -> Result<Versioned<T>, Error> {
         let value = match self {
             Encoding::Postcard => decode(&found.value).map_err(|error| match error {
@@ -126,8 +127,8 @@ fn without_value(error: &serde_json::Error) -> String {
 
 /// One page of a typed scan. It has the same keys, revision and size as a [`Page`].
 ///
-/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that names the key. The other pairs are not
-/// affected.
+/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that names
+/// the key. The other pairs are not affected.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct TypedPage<T> {
@@ -149,7 +150,8 @@ impl<T: DeserializeOwned> From<Page> for TypedPage<T> {
 
 /// An [`Update`] with values of a Rust type.
 ///
-/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that names the key. The watch continues.
+/// If a value is not a `T`, its place has a [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) that names
+/// the key. The watch continues.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TypedUpdate<T> {

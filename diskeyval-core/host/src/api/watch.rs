@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use diskeyval_proto::internal::{Mutant, PositionExt, UpdateExt, is};
+use diskeyval_proto::internal::{Mutant, PositionExt, UpdateExt, is, mutate};
 use diskeyval_proto::{Error, KeyRange, Position, Read, Request, Scan, Update, View, Watched};
 
 /// The keys to watch, and the position at which to begin.
@@ -149,7 +149,9 @@ impl WatchState {
 
     /// Returns `false` while there are present keys that were not returned yet, or further updates of the same batch.
     pub fn is_complete(&self) -> bool {
-        !self.is_present && (!self.is_within_batch || is(Mutant::CompleteWithinBatch))
+        let is_complete = !self.is_present && !self.is_within_batch;
+        mutate!(is_complete, CompleteWithinBatch => !self.is_present);
+        is_complete
     }
 
     /// Returns the position after the last event that was returned. While only some updates of a batch were returned, that is
@@ -192,7 +194,10 @@ impl WatchState {
             Watched::Gap { view } => {
                 self.received = view.position();
                 self.gap = Some(view.position());
-                if self.with_present && !is(Mutant::GapKeepsCopy) {
+                if self.with_present && is(Mutant::GapKeepsCopy) {
+                    return;
+                }
+                if self.with_present {
                     self.report_present(view);
                 }
             }

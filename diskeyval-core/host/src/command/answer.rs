@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use diskeyval_proto::internal::{StatusExt, ViewExt};
-use diskeyval_proto::{Command as Write, Expect, KeyRange, Read, Standing, Status, Versioned, View, explain};
+use diskeyval_proto::internal::StatusExt;
+use diskeyval_proto::{Command as Write, Expect, Read, Standing, Status, Versioned, explain};
 use serde::Serialize;
 
 use super::operate::{Awaited, Operate, error_reply, failed, json, not_for_clients};
-use super::response::{BYE, Response, write_list};
+use super::response::{BYE, Response};
 use super::row::{Action, Group};
-use super::{Command, batch, deletion, expiry, health, locks, members, ranges, reports, text};
+use super::{Command, Stream, batch, deletion, expiry, health, locks, members, ranges, reports, text};
 use crate::api::handle::wait;
 use crate::api::results::{Deleted, Swap};
 
@@ -40,18 +40,20 @@ pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'
         Command::SetExpiring { key, value, ttl } => expiry::set(node, key, value, ttl),
         Command::Expire { key, expiry } => expiry::expire(node, key, expiry),
         Command::Ttl { key } => expiry::ttl(node, &key),
-        Command::Lock { .. } => Ok(error_reply(expiry::LOCK_NEEDS_COMMAND)),
+        Command::Lock { .. } => Ok(error_reply(locks::LOCK_NEEDS_COMMAND)),
         Command::Scan { range, limit } => ranges::scan(node, range, limit),
         Command::Count { range } => ranges::count(node, &range),
         Command::Changes { range, after, within } => {
             return ranges::changes(node, range, after, within, is_caller_waiting).unwrap_or_else(failed);
         }
         Command::Watch { .. } => Ok(error_reply("`watch` works at a terminal: use `changes`")),
-        Command::Backup { file } => ranges::backup(node, &file),
+        Command::Backup { file } => Ok(ranges::backup(node, &file)),
         Command::Peers | Command::Leader | Command::Metrics | Command::Slow if node.is_client() => {
             Err(not_for_clients())
         }
-        Command::State => return node.view().map_or_else(failed, state),
+        Command::State => {
+            return node.view().map_or_else(failed, |view| Response::object(Stream::state(node, view)));
+        }
         Command::Peers => Ok(json(&node.peers())),
         Command::Members => node.members().map(|members| json(&members)),
         Command::Leader => Ok(leader(node)),
@@ -163,19 +165,6 @@ fn leader(node: &dyn Operate) -> String {
     let leader = node.leader_id();
     let is_leader = leader.as_ref() == Some(node.id());
     json(&Leader { leader: leader.map(|id| id.to_string()), is_leader })
-}
-
-/// Returns all keys with their values, as one JSON object.
-fn state(view: View) -> Response {
-    let string = |bytes: &[u8]| json(&text::name(bytes));
-    Response::lazy(move |f| {
-        write_list(
-            f,
-            ["{", "}"],
-            view.pairs(&KeyRange::all())
-                .map(|(key, found)| format!("{}:{}", string(&key.to_bytes()), string(found.value))),
-        )
-    })
 }
 
 /// A status with its explanation.

@@ -1,43 +1,51 @@
 //! The commands `add K BY` and `batch JSON`, and their answers.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-use diskeyval_proto::internal::OpExt;
-use diskeyval_proto::{Batch, BatchResult, Error, Expect, Op, OpResult};
-use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
+use diskeyval_proto::internal::{Action, BatchExt, OpExt, prefix_of_appended};
+use diskeyval_proto::{Batch, BatchResult, Error, Expect, KeyRange, Op, OpResult};
+use serde::de::{Deserializer, MapAccess, Visitor};
 use serde::ser::Serializer;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::operate::{Operate, json};
-use super::{expiry, text};
+use super::{Shallow, expiry, locks, text};
+use crate::api::handle::key_in_the_way;
 use crate::api::results::Added;
 
 /// The form of the command, with an example of each operation.
-pub(super) const FORM: &str = r#"batch [{"check":"K","revision":N},{"set":"K","value":"V","seconds":N},{"add":"K","by":N},{"delete":"K"}]"#;
+pub(super) const FORM: &str = r#"batch [{"check":"K","revision":N},{"set":"K","value":"V","seconds":N},{"add":"K","by":N},{"delete":"K"},{"check_count":"PREFIX","max":N},{"append":"PREFIX","value":"V"}]"#;
 
 /// The fields that name a key. With `Hex` after its name, each takes hexadecimal digits.
-const KEY_FIELDS: [&str; 4] = ["check", "set", "add", "delete"];
+const KEY_FIELDS: [&str; 6] = ["check", "set", "add", "delete", "check_count", "append"];
 
 /// Parses the operations of a batch.
 pub(super) fn parse(text: &[u8]) -> Result<Batch, String> {
-    let given: Value =
-        serde_json::from_slice(text).map_err(|error| format!("not JSON: {error}; {}", form()))?;
-    let Value::Array(given) = given else { return Err(form()) };
-    let names: Vec<FieldNames> = serde_json::from_slice(text).unwrap_or_default();
-    if let Some((number, name)) =
-        (1..).zip(&names).find_map(|(number, names)| Some((number, names.repeated.as_ref()?)))
-    {
-        return Err(format!("operation {number}: `{name}` is given twice: make an operation of each"));
+    let mut ops = Vec::new();
+    for (number, given) in (1..).zip(split(text)?) {
+        let wrong = |why| format!("operation {number}: {why}; {}", form());
+        let Object { fields, repeated } = object(given).map_err(wrong)?;
+        if let Some(name) = repeated {
+            return Err(format!("operation {number}: `{name}` is given twice: make an operation of each"));
+        }
+        ops.push(operation(Fields(fields)).map_err(wrong)?);
     }
-    let ops: Vec<Op> = given
-        .into_iter()
-        .enumerate()
-        .map(|(index, op)| operation(op).map_err(|why| format!("operation {}: {why}; {}", index + 1, form())))
-        .collect::<Result<_, _>>()?;
     Ok(ops.into())
+}
+
+/// Returns the text of each operation.
+fn split(text: &[u8]) -> Result<Vec<&RawValue>, String> {
+    serde_json::from_slice(text)
+        .map_err(|error| if error.is_data() { form() } else { format!("not JSON: {error}; {}", form()) })
+}
+
+fn object(given: &RawValue) -> Result<Object, String> {
+    serde_json::from_str(given.get()).map_err(|error| {
+        if error.is_data() { "it is no object".into() } else { format!("not JSON: {error}") }
+    })
 }
 
 fn form() -> String {
@@ -46,8 +54,10 @@ fn form() -> String {
 
 /// Refuses a text with `\x`. `ctl` means other bytes by it, but in the JSON of a user it can be a part of a path or a script.
 pub(super) fn refuse_escapes(text: &[u8]) -> Result<(), String> {
-    let ops = if text.contains(&b'\\') { objects(text) } else { Vec::new() };
-    for (number, fields) in (1..).zip(&ops) {
+    if !text.contains(&b'\\') {
+        return Ok(());
+    }
+    for (number, fields) in (1..).zip(objects(text)) {
         let mut texts = ["value"].into_iter().chain(KEY_FIELDS);
         if let Some(name) =
             texts.find(|name| fields.get(*name).and_then(Value::as_str).is_some_and(text::has_escape))
@@ -67,7 +77,10 @@ fn ambiguous(name: &str) -> String {
 
 /// Returns a valid batch with its hexadecimal keys as `state` shows them; `None` if it has none.
 pub(super) fn with_escaped_keys(text: &[u8]) -> Option<String> {
-    let mut ops = if text.windows(4).any(|part| part == b"Hex\"") { objects(text) } else { return None };
+    if !str::from_utf8(text).ok()?.contains("Hex\"") {
+        return None;
+    }
+    let mut ops = Vec::from_iter(objects(text));
     let mut has_any = false;
     for fields in &mut ops {
         for name in KEY_FIELDS {
@@ -80,33 +93,39 @@ pub(super) fn with_escaped_keys(text: &[u8]) -> Option<String> {
     has_any.then(|| Value::from_iter(ops).to_string())
 }
 
-/// Returns the operations of a batch; none if [`parse`] has to say what is wrong.
-fn objects(text: &[u8]) -> Vec<serde_json::Map<String, Value>> {
-    serde_json::from_slice(text).unwrap_or_default()
+/// Returns the operations of a batch, up to where [`parse`] has to say what is wrong.
+fn objects(text: &[u8]) -> impl Iterator<Item = serde_json::Map<String, Value>> {
+    split(text).unwrap_or_default().into_iter().map_while(|given| Some(object(given).ok()?.fields))
 }
 
-/// The names in a JSON object. A map would keep only the last field of each name.
-struct FieldNames {
+/// A JSON object without the content of its lists and objects.
+#[derive(Default)]
+struct Object {
+    fields: serde_json::Map<String, Value>,
+    /// A name that it has twice.
     repeated: Option<String>,
 }
 
-impl<'de> Deserialize<'de> for FieldNames {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<FieldNames, D::Error> {
-        from.deserialize_map(FieldNames { repeated: None })
+impl<'de> Deserialize<'de> for Object {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Object, D::Error> {
+        from.deserialize_map(Object::default())
     }
 }
 
-impl<'de> Visitor<'de> for FieldNames {
-    type Value = FieldNames;
+impl<'de> Visitor<'de> for Object {
+    type Value = Object;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an object")
     }
 
-    fn visit_map<A: MapAccess<'de>>(mut self, mut fields: A) -> Result<FieldNames, A::Error> {
-        let mut seen = BTreeSet::new();
-        while let Some((name, IgnoredAny)) = fields.next_entry::<String, _>()? {
-            self.repeated = seen.replace(name).or(self.repeated);
+    fn visit_map<A: MapAccess<'de>>(mut self, mut fields: A) -> Result<Object, A::Error> {
+        while let Some((name, Shallow(value))) = fields.next_entry::<String, _>()? {
+            if self.fields.contains_key(&name) {
+                self.repeated = Some(name);
+            } else {
+                self.fields.insert(name, value);
+            }
         }
         Ok(self)
     }
@@ -137,7 +156,7 @@ impl Fields {
     }
 
     fn written_key(&mut self, name: &str, hex: &str) -> Result<Option<Vec<u8>>, String> {
-        self.bytes(name, hex)?.map(|key| expiry::protect_lock(&key).map(|()| key)).transpose()
+        self.bytes(name, hex)?.map(|key| locks::protect_lock(&key).map(|()| key)).transpose()
     }
 
     fn number<T>(&mut self, name: &str, read: impl Fn(&Value) -> Option<T>) -> Result<Option<T>, String> {
@@ -146,9 +165,7 @@ impl Fields {
     }
 }
 
-fn operation(given: Value) -> Result<Op, String> {
-    let Value::Object(fields) = given else { return Err("it is no object".to_owned()) };
-    let mut fields = Fields(fields);
+fn operation(mut fields: Fields) -> Result<Op, String> {
     let value = fields.bytes("value", "hex")?;
     let op = if let Some(key) = fields.written_key("set", "setHex")? {
         let value = value.ok_or("`set` needs a `value`")?;
@@ -160,6 +177,14 @@ fn operation(given: Value) -> Result<Op, String> {
                 None => Op::set(key, value),
             },
         }
+    } else if let Some(prefix) = fields.bytes("append", "appendHex")? {
+        // An appended key would stay in the queue of that lock for good.
+        locks::protect_lock(&[&prefix[..], b"0000000000000000"].concat())?;
+        let append = Op::append(prefix, value.ok_or("`append` needs a `value`")?);
+        match fields.0.remove("seconds") {
+            Some(given) => append.expires(expiry::seconds(given.to_string().as_bytes())?),
+            None => append,
+        }
     } else if let Some(key) = fields.bytes("check", "checkHex")? {
         let revision = fields.number("revision", Value::as_u64)?;
         let absent = fields.0.remove("absent").map(|absent| absent == Value::Bool(true));
@@ -170,13 +195,20 @@ fn operation(given: Value) -> Result<Op, String> {
             _ => return Err("`check` needs one of `revision`, `value` and `\"absent\":true`".to_owned()),
         }
     } else if value.is_some() {
-        return Err("`value` belongs to `set` or `check`".to_owned());
+        return Err("`value` belongs to `set`, `append` or `check`".to_owned());
+    } else if let Some(prefix) = fields.bytes("check_count", "check_countHex")? {
+        match (fields.number("min", Value::as_u64)?, fields.number("max", Value::as_u64)?) {
+            (None, None) => return Err("`check_count` needs `min`, `max` or both".to_owned()),
+            (min, max) => {
+                Op::check_count(KeyRange::prefix(prefix), min.unwrap_or(0)..=max.unwrap_or(u64::MAX))
+            }
+        }
     } else if let Some(key) = fields.written_key("add", "addHex")? {
         Op::add(key, fields.number("by", Value::as_i64)?.ok_or("`add` needs a number `by`")?)
     } else if let Some(key) = fields.written_key("delete", "deleteHex")? {
         Op::delete(key)
     } else {
-        return Err("it is no `check`, `set`, `add` or `delete`".to_owned());
+        return Err("it is no `check`, `check_count`, `set`, `add`, `append` or `delete`".to_owned());
     };
     match fields.0.keys().next() {
         None => Ok(op),
@@ -190,10 +222,26 @@ pub(super) fn batch(node: &dyn Operate, batch: Batch) -> Result<String, Error> {
         revision: u64,
         applied: bool,
         results: Vec<ResultText>,
+        /// The keys of the appends that took effect.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        appended: Vec<String>,
     }
 
-    let BatchResult { revision, applied, results, .. } = node.batch(batch)?;
-    Ok(json(&Answer { revision, applied, results: results.into_iter().map(ResultText).collect() }))
+    let operations = batch.operations();
+    let result = node.batch(batch)?;
+    let appends =
+        operations.iter().zip(&result.results).filter(|(op, _)| matches!(op.action(), Action::Append(..)));
+    // An append has no condition, so its mismatch must not look like a failed check.
+    if let Some((op, _)) = appends.clone().find(|(_, result)| matches!(result, OpResult::Mismatch { .. })) {
+        return Err(key_in_the_way(prefix_of_appended(op.key())).into());
+    }
+    let appended = (0..=u16::MAX)
+        .zip(appends)
+        .filter(|(_, (_, result))| result.is_applied())
+        .map(|(nth, (op, _))| text::name(&result.appended(prefix_of_appended(op.key()), nth)).into_owned())
+        .collect();
+    let BatchResult { revision, applied, results, .. } = result;
+    Ok(json(&Answer { revision, applied, results: results.into_iter().map(ResultText).collect(), appended }))
 }
 
 /// The result of an operation, as the other commands print it.
@@ -239,7 +287,8 @@ mod tests {
     #[test]
     fn each_operation_is_read_from_its_json_form() {
         let text = br#" [{"check":"a","revision":7}, {"check":"b","absent":true}, {"check":"c","value":"x"},
-            {"set":"\\xff","value":""}, {"set":"h","hex":"00fF"}, {"set":"s","value":"1","seconds":1.5}, {"add":"n","by":-5}, {"delete":"d"}] "#;
+            {"set":"\\xff","value":""}, {"set":"h","hex":"00fF"}, {"set":"s","value":"1","seconds":1.5}, {"add":"n","by":-5}, {"delete":"d"},
+            {"check_count":"seats/","max":9}, {"check_count":"","min":1}, {"append":"feed/","value":"v","seconds":2}] "#;
         let expected = Batch::from([
             Op::check("a", Expect::Revision(7)),
             Op::check("b", Expect::Absent),
@@ -249,6 +298,9 @@ mod tests {
             Op::set("s", "1").expires(Duration::from_millis(1500)),
             Op::add("n", -5),
             Op::delete("d"),
+            Op::check_count(KeyRange::prefix("seats/"), 0..=9),
+            Op::check_count(KeyRange::all(), 1..=u64::MAX),
+            Op::append("feed/", "v").expires(Duration::from_secs(2)),
         ]);
         assert_eq!(parse(text), Ok(expected));
     }
@@ -279,6 +331,9 @@ mod tests {
             (r#"[{"set":"a","value":1}]"#, "`value` takes a text"),
             (r#"[{"add":"a","by":"1"}]"#, "`by` takes a whole number"),
             (r#"[{"add":"a","by":9223372036854775808}]"#, "`by` takes a whole number"),
+            (r#"[{"append":"a"}]"#, "`append` needs a `value`"),
+            (r#"[{"append":"lock/1/a/","value":""}]"#, "belongs to a lock"),
+            (r#"[{"check_count":"a"}]"#, "`check_count` needs `min`, `max` or both"),
             (r#"[{"check":"a"}]"#, "`check` needs one of"),
             (r#"[{"check":"a","absent":false}]"#, "`check` needs one of"),
             (r#"[{"delete":"a","value":"x"}]"#, "`value` belongs to"),

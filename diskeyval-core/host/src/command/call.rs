@@ -2,7 +2,7 @@
 
 use diskeyval_proto::{Member, MemberChange};
 
-use super::expiry::protect_lock;
+use super::locks::protect_lock;
 use super::row::{Action, Group};
 use super::syntax::{self, Origin};
 use super::{Arguments, CallerCommand, Command, Mistake, Operate, Response, answer, batch, error_reply};

@@ -1,12 +1,11 @@
-//! The commands about keys that expire, and locks.
+//! The commands about keys that expire.
 
 use std::time::Duration;
 
-use diskeyval_proto::internal::{ViewExt, is_lock_key, whole};
+use diskeyval_proto::internal::{ViewExt, whole};
 use diskeyval_proto::{Error, Expiry, Op, OpResult, Read};
 
 use super::operate::Operate;
-use super::text;
 use crate::api::results::Commit;
 
 /// Parses a number of seconds, which may have a fraction, as a time to live.
@@ -35,38 +34,6 @@ pub(super) fn ttl(node: &dyn Operate, key: &[u8]) -> Result<String, Error> {
         (Some(_), None) => "ttl none".to_owned(),
         (Some(_), Some(left)) => format!("ttl {}.{:03}", left.as_secs(), left.subsec_millis()),
     })
-}
-
-/// The time to live of a lock that belongs to a running command. It is renewed every third of that.
-pub const COMMAND_LOCK_TTL: Duration = Duration::from_secs(20);
-
-/// The time that such a command has to end when its lock is not renewed.
-pub const COMMAND_GRACE: Duration = Duration::from_secs(5);
-
-/// Why `lock` needs a command, and why there is no plain `unlock`.
-pub const LOCK_NEEDS_COMMAND: &str = "a lock lasts for as long as a program runs, and is released when that ends: put the work into \
-    COMMAND of `diskeyval ctl lock K SECONDS COMMAND...`, or of `diskeyval client`";
-
-/// Refuses to change a key in the queue of a lock, which would pass the lock on while its holder works.
-pub(super) fn protect_lock(key: &[u8]) -> Result<(), String> {
-    match is_lock_key(key) {
-        true => Err(
-            "the key belongs to a lock, which only its holder releases: `unlock --force K` takes a lock away"
-                .into(),
-        ),
-        false => Ok(()),
-    }
-}
-
-/// Returns the answer if a lock was not free in time.
-pub fn lock_busy_reply(name: &[u8]) -> String {
-    format!("refused: another process holds the lock \"{}\", or waits for it", text::escape(name))
-}
-
-/// Returns the answer for a lock that was lost.
-pub fn lock_lost_reply(name: &[u8]) -> String {
-    let name = text::escape(name);
-    format!("refused: the lock \"{name}\" was lost before: another process may have held it meanwhile")
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use diskeyval_proto::{
 };
 
 use super::operate::{Operate, caller_has_left, not_for_clients};
-use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, wait};
+use crate::api::handle::{Awaited, CALLER_POLL_INTERVAL, Handle, Lock, Pins, wait};
 use crate::net::renewal::RenewalError;
 
 impl Handle {
@@ -103,6 +103,10 @@ impl<N: AsRef<Handle>> Operate for N {
 
     fn backup(&self) -> Result<BackupStream, Error> {
         wait(self.as_ref().require_node()?.uncounted_backup(Read::Linearizable))
+    }
+
+    fn pins(&self) -> Pins {
+        Pins::of(self.as_ref())
     }
 
     fn note_backup(&self) {

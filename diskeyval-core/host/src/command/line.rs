@@ -42,7 +42,8 @@ pub fn read_command(
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             Err(error) => return Err(error),
         };
-        let end = chunk.iter().position(|byte| *byte == b'\n');
+        // `contains` is many times as quick, and most chunks of a long line have no end.
+        let end = if chunk.contains(&b'\n') { chunk.iter().position(|byte| *byte == b'\n') } else { None };
         let part = &chunk[..end.unwrap_or(chunk.len())];
         let over = chunk.is_empty();
         begun |= !over;

@@ -1,10 +1,11 @@
-//! The commands `locks` and `unlock --force`.
+//! The commands `locks` and `unlock --force`, and what `lock` answers.
 
 use std::fmt;
+use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::SmallSort;
-use diskeyval_proto::internal::{Age, Hosts, OpExt, StatusExt};
+use diskeyval_proto::internal::{Age, Hosts, OpExt, StatusExt, is_lock_key};
 use diskeyval_proto::{Error, Expect, KeyRange, LeaseId, Op, Scan, Status, Versioned};
 use serde::Serialize;
 
@@ -12,6 +13,38 @@ use super::operate::{Operate, json};
 use super::response::{Response, write_list};
 use super::text;
 use crate::api::lock_queue::{QUEUES, parse_queue_key, queue_prefix};
+
+/// The time to live of a lock that belongs to a running command. It is renewed every third of that.
+pub const COMMAND_LOCK_TTL: Duration = Duration::from_secs(20);
+
+/// The time that such a command has to end when its lock is not renewed.
+pub const COMMAND_GRACE: Duration = Duration::from_secs(5);
+
+/// Why `lock` needs a command, and why there is no plain `unlock`.
+pub const LOCK_NEEDS_COMMAND: &str = "a lock lasts for as long as a program runs, \
+    and is released when that ends: put the work into COMMAND of \
+    `diskeyval ctl lock K SECONDS COMMAND...`, or of `diskeyval client`";
+
+/// Refuses to change a key in the queue of a lock, which would pass the lock on while its holder works.
+pub(super) fn protect_lock(key: &[u8]) -> Result<(), String> {
+    if is_lock_key(key) {
+        return Err("the key belongs to a lock, which only its holder releases: \
+                    `unlock --force K` takes a lock away"
+            .into());
+    }
+    Ok(())
+}
+
+/// Returns the answer if a lock was not free in time.
+pub fn lock_busy_reply(name: &[u8]) -> String {
+    format!("refused: another process holds the lock \"{}\", or waits for it", text::escape(name))
+}
+
+/// Returns the answer for a lock that was lost.
+pub fn lock_lost_reply(name: &[u8]) -> String {
+    let name = text::escape(name);
+    format!("refused: the lock \"{name}\" was lost before: another process may have held it meanwhile")
+}
 
 /// A process in the queue of a lock.
 struct Place {

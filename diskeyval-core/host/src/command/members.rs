@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_proto::internal::StatusExt;
-use diskeyval_proto::{Error, Member, MemberChange, MemberRole, NodeId, Read, Refusal};
+use diskeyval_proto::{Error, MAX_MEMBERS, Member, MemberChange, MemberRole, NodeId, Read, Refusal};
 
 use super::operate::Operate;
 
@@ -37,7 +37,8 @@ pub(super) fn change(
         MemberChange::Promote { node: name }
         | MemberChange::Remove { node: name }
         | MemberChange::UpdateAddress { node: name, .. } => resolve(node, name)?,
-        MemberChange::Reconfigure { members } => {
+        // Each name costs the node a status, and it refuses so many anyway.
+        MemberChange::Reconfigure { members } if members.len() <= MAX_MEMBERS => {
             members
                 .iter_mut()
                 .filter(|one| one.address.is_none())

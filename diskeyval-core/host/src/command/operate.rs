@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::response::Response;
 use super::text;
 pub use crate::api::handle::Awaited;
-use crate::api::handle::Lock;
+use crate::api::handle::{Lock, Pins};
 use crate::disk::deleted::SafetyCopies;
 use crate::net::renewal::RenewalError;
 
@@ -45,6 +45,8 @@ pub trait Operate {
     fn watched(&self, range: KeyRange, after: Position, timeout: Duration) -> Result<Watched, Error>;
     /// Returns a linearizable backup.
     fn backup(&self) -> Result<BackupStream, Error>;
+    /// Returns where a view or backup has to be counted while its caller reads it.
+    fn pins(&self) -> Pins;
     /// Counts a backup that the caller has saved.
     fn note_backup(&self);
     /// Returns the flight recording; `None` if the node has no flight recorder.

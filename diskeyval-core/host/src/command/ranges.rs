@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use super::operate::{Awaited, Operate, json};
 use super::response::{Response, write_list};
-use super::text;
-use crate::disk::backup::save_backup;
+use super::{Piece, Stream, text};
+use crate::disk::backup::{BackupError, save_chunks};
 
 #[derive(Serialize)]
 struct Pair {
@@ -88,16 +88,28 @@ fn pair(update: &Update) -> Pair {
 }
 
 /// Writes a backup to a file of the node's machine.
-pub(super) fn backup(node: &dyn Operate, file: &str) -> Result<String, Error> {
-    if file == "-" || file == "~" {
-        return Ok(
-            "refused: a node does not know what - or ~ mean: give a whole path, or use `diskeyval ctl`"
-                .into(),
-        );
+pub(super) fn backup(node: &dyn Operate, file: &str) -> String {
+    /// The answer if there is no backup.
+    struct Failed(String);
+
+    impl From<BackupError> for Failed {
+        fn from(error: BackupError) -> Failed {
+            Failed(text::one_line(&format!("refused: {error}")))
+        }
     }
-    let saved = save_backup(node.backup()?, file);
-    Ok(match saved {
-        Ok(revision) => format!("ok {revision}"),
-        Err(error) => format!("refused: {}", text::one_line(&format!("{error}"))),
-    })
+
+    if file == "-" || file == "~" {
+        return "refused: a node does not know what - or ~ mean: give a whole path, or use `diskeyval ctl`"
+            .into();
+    }
+    let (mut backup, mut answer) = (Stream::of_backup(node), String::new());
+    let chunks = std::iter::from_fn(|| match backup.next_piece() {
+        Piece::Chunk(bytes) => Some(Ok(bytes)),
+        Piece::Answer(line) if line.starts_with("ok ") => {
+            answer = line;
+            None
+        }
+        Piece::Answer(line) => Some(Err(Failed(line))),
+    });
+    save_chunks(chunks, file).map_or_else(|Failed(line)| line, |()| answer)
 }

@@ -1,4 +1,6 @@
-//! Answers that come in chunks: backups, flight recordings, lists of keys, and exports.
+//! Answers that come in chunks: backups, flight recordings, lists of keys, exports, and `state`.
+//!
+//! An export marks binary data in each line, and has no header, so `grep`, `sed` and `cat` keep it valid.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -10,12 +12,17 @@ use diskeyval_proto::{BackupStream, Error, KeyRange, Read, Scan, View};
 use super::for_callers::CallerCommand;
 use super::operate::{Operate, error_reply, json, not_for_clients};
 use super::text;
+use crate::api::handle::Pinned;
 use crate::api::lock_queue::parse_queue_key;
 use crate::disk::backup::BackupError;
 
 /// A chunk of lines ends at this size, or after this many keys.
 const CHUNK_BYTES: usize = 256 << 10;
 const CHUNK_KEYS: usize = 4096;
+
+/// Ends a long answer whose state the node has given up.
+pub const CUT_OFF: &str = "refused: the answer is incomplete: slow readers kept more old values in memory than the quota allows, \
+    so the node has cut this one off; repeat the command with a file as its output, or end other exports and backups";
 
 /// A part of a long answer.
 #[derive(Debug)]
@@ -38,12 +45,12 @@ impl<'n> Stream<'n> {
     pub fn of_node(node: &dyn Operate, command: &CallerCommand) -> Stream<'n> {
         let list = |prefix: &[u8], form, is_local| {
             node.view_with(if is_local { Read::Local } else { Read::Linearizable })
-                .map(|view| Stream::of_view(view, KeyRange::prefix(prefix), form))
+                .map(|view| Stream::of_view(node, view, prefix, form))
         };
         let begun = match command {
             CallerCommand::Keys { prefix } => list(prefix, Form::Keys, false),
             CallerCommand::Export { prefix, is_local, .. } => list(prefix, Form::Export, *is_local),
-            CallerCommand::Backup { .. } => node.backup().map(Stream::of_backup),
+            CallerCommand::Backup { .. } => return Stream::of_backup(node),
             CallerCommand::Record { .. } => Ok(match node.record() {
                 Some(recording) => Stream::of_bytes(recording.to_bytes().into()),
                 None => Stream::of_line(
@@ -87,9 +94,9 @@ impl<'n> Stream<'n> {
         })
     }
 
-    /// Begins the export of a view, such as that of a backup.
-    pub fn export(view: View, prefix: &[u8]) -> Stream<'n> {
-        Stream::of_view(view, KeyRange::prefix(prefix), Form::Export)
+    /// Begins the members of a JSON object with all keys, each after a comma.
+    pub(super) fn state(node: &dyn Operate, view: View) -> Stream<'n> {
+        Stream::of_view(node, view, b"", Form::State)
     }
 
     /// Returns the next piece. Do not call it after the answer.
@@ -115,43 +122,65 @@ impl<'n> Stream<'n> {
         Stream::new(move |_| bytes.take().map_or_else(|| Piece::Answer(format!("ok {length}")), Piece::Chunk))
     }
 
-    fn of_backup(mut backup: BackupStream) -> Stream<'n> {
-        Stream::new(move |_| match backup.next() {
-            Some(Ok(bytes)) => Piece::Chunk(bytes),
-            Some(Err(fault)) => {
-                Piece::Answer(text::one_line(&format!("refused: {}", BackupError::Memory(fault))))
-            }
-            None => Piece::Answer(format!("ok {}", backup.revision())),
+    fn of_pinned(pieces: Pinned<impl FnMut(&mut usize) -> Piece + 'n>) -> Stream<'n> {
+        Stream::new(move |spared| {
+            pieces.read(|next| next(spared)).unwrap_or_else(|| Piece::Answer(CUT_OFF.into()))
         })
     }
 
-    fn of_view(view: View, mut range: KeyRange, form: Form) -> Stream<'n> {
-        let mut count = 0_usize;
-        Stream::new(move |spared| {
-            let (mut lines, mut last, mut buffer) = (String::new(), None, Vec::new());
-            for (key, found) in view.pairs(&range).take(CHUNK_KEYS) {
-                last = Some(key);
-                let key = key.join(&mut buffer);
+    pub(super) fn of_backup(node: &dyn Operate) -> Stream<'n> {
+        match node.backup() {
+            Ok(backup) => Stream::of_pinned(node.pins().backup(pieces_of_backup(backup))),
+            Err(error) => Stream::of_line(failed(&error)),
+        }
+    }
+
+    fn of_view(node: &dyn Operate, view: View, prefix: &[u8], form: Form) -> Stream<'n> {
+        Stream::of_pinned(node.pins().view(pieces_of_view(view, KeyRange::prefix(prefix), form)))
+    }
+}
+
+fn pieces_of_backup(mut backup: BackupStream) -> impl FnMut(&mut usize) -> Piece {
+    move |_| match backup.next() {
+        Some(Ok(bytes)) => Piece::Chunk(bytes),
+        Some(Err(fault)) => {
+            Piece::Answer(text::one_line(&format!("refused: {}", BackupError::Memory(fault))))
+        }
+        None => Piece::Answer(format!("ok {}", backup.revision())),
+    }
+}
+
+fn pieces_of_view(view: View, mut range: KeyRange, form: Form) -> impl FnMut(&mut usize) -> Piece {
+    let mut count = 0_usize;
+    move |spared| {
+        let (mut lines, mut last, mut buffer) = (String::new(), None, Vec::new());
+        for (key, found) in view.pairs(&range).take(CHUNK_KEYS) {
+            last = Some(key);
+            let key = key.join(&mut buffer);
+            let is_written = match form {
                 // A lease cannot be carried to another cluster.
-                let is_written = (form == Form::Keys || !view.has_lease(key))
-                    && form.write(&mut lines, key, found.value, view.expires_in(key));
-                *if is_written { &mut count } else { &mut *spared } += 1;
-                if lines.len() >= CHUNK_BYTES {
-                    break;
+                Form::Export => {
+                    !view.has_lease(key) && form.write(&mut lines, key, found.value, view.expires_in(key))
                 }
+                Form::Keys | Form::State => form.write(&mut lines, key, found.value, None),
+            };
+            *if is_written { &mut count } else { &mut *spared } += 1;
+            if lines.len() >= CHUNK_BYTES {
+                break;
             }
-            let Some(last) = last else { return Piece::Answer(format!("ok {count}")) };
-            range = range.rest(&last.to_bytes(), false);
-            Piece::Chunk(lines.into())
-        })
+        }
+        let Some(last) = last else { return Piece::Answer(format!("ok {count}")) };
+        range = range.rest(&last.to_bytes(), false);
+        Piece::Chunk(lines.into())
     }
 }
 
 /// How a key is written.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy)]
 enum Form {
     Keys,
     Export,
+    State,
 }
 
 impl Form {
@@ -162,9 +191,17 @@ impl Form {
             // Without its lease, the lock would be held for ever.
             Form::Export if parse_queue_key(key).is_some() => return false,
             Form::Export => export_line(key, value, ttl),
+            Form::State => {
+                return write!(lines, ",{}:{}", json(&text::name(key)), json(&text::name(value))).is_ok();
+            }
         };
         writeln!(lines, "{line}").is_ok()
     }
+}
+
+/// Appends the line of a key without a lease to an export. Returns `false` if exports leave the key out.
+pub fn write_export_line(lines: &mut String, key: &[u8], value: &[u8], ttl: Option<Duration>) -> bool {
+    Form::Export.write(lines, key, value, ttl)
 }
 
 /// Returns the line of a key in an export.

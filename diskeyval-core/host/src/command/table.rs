@@ -33,6 +33,8 @@ pub(super) static TABLE: &[Row] = &[
         Action::Caller(|given| CallerCommand::GetRaw { key: given.bytes(0) })),
     row("getlocal K", Keys, AnyReads, "reads K as this node knows it, which may be stale", "value V | absent",
         Action::Command(|given| Ok(Command::GetLocal { key: given.bytes(0) }))).with_bare_keys(),
+    // `set K < FILE` would not do: `set K $EMPTY` in a script would then store whatever is on standard
+    // input.
     row("setfile K FILE", Keys, AnyWrites, "gives K the content of FILE (-: stdin)", "ok REVISION",
         Action::Caller(|given| CallerCommand::SetFile { key: given.bytes(0), file: given.file(1) })),
     row("delete K", Keys, AnyWrites, "removes K", "ok REVISION found | ok REVISION absent",
@@ -44,7 +46,8 @@ pub(super) static TABLE: &[Row] = &[
         Action::Command(|given| Ok(Command::Add { key: given.bytes(0), by: given.parsed(1)? }))).with_bare_keys(),
     row("batch JSON", Keys, AnyWrites, "all or none of [{\"set\":\"K\",\"value\":\"V\"},{\"delete\":\"K\"}]", "JSON",
         Action::Command(|given| Ok(Command::Batch(batch::parse(&given.bytes(0))?))))
-        .notes("further operations are {\"check\":\"K\",\"revision\":N} and {\"add\":\"K\",\"by\":N}; `hex` takes a value as \
+        .notes("further operations are {\"check\":\"K\",\"revision\":N}, {\"add\":\"K\",\"by\":N}, \
+            {\"check_count\":\"PREFIX\",\"min\":N,\"max\":N} and {\"append\":\"PREFIX\",\"value\":\"V\"}; `hex` takes a value as \
             hexadecimal digits, and `setHex`, `checkHex`, `addHex` and `deleteHex` a key; text with \\x needs that form"),
     row("setex SECONDS K V", Keys, AnyWrites, "gives K the value V, and deletes K after that time", "ok REVISION",
         Action::Command(|given| Ok(Command::SetExpiring { ttl: given.ttl(0)?, key: given.bytes(1), value: given.bytes(2) }))).with_bare_keys(),
@@ -102,7 +105,7 @@ pub(super) static TABLE: &[Row] = &[
         Action::Caller(for_callers::import_between))
         .notes("FILE comes from `diskeyval backup export`; the range begins after REVISION, and includes UNTIL; no key is created or \
             deleted; stderr says how many keys stay absent or keep another value; --dry-run lists those there, and on stdout the keys \
-            that would be set, each after the revision of its last write; sort the file, or this is slow"),
+            that would be set, each after the revision of its last write"),
     row("quoted COMMAND \"K\"", Keys, AnyReads, "in a line: a command with K as a JSON string", "as COMMAND",
         Action::Command(|_| Err(QUOTED.into()))),
     row("state", Prefixes, OperatorReads, "all keys and values as this node knows them", "JSON",

@@ -27,7 +27,7 @@ pub(super) fn quoted(bytes: &[u8]) -> String {
 /// Escapes everything in one-line JSON that could break the line, move the cursor or reorder text. Such characters occur
 /// only in strings.
 pub fn json_line(json: String) -> String {
-    if !json.contains(needs_escape) {
+    if json.bytes().all(|byte| matches!(byte, b' '..=b'~')) || !json.contains(needs_escape) {
         return json;
     }
     let mut line = String::with_capacity(json.len() + 16);

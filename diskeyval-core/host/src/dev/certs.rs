@@ -1,7 +1,7 @@
 //! Certificates for a cluster, issued by a CA of your own without openssl.
 //!
-//! The holder of the CA's key can impersonate any node. Only issuing certificates needs this key: keep it away from the
-//! machines of the nodes.
+//! The holder of the CA's key can impersonate any node. Only issuing certificates needs this key: keep it
+//! away from the machines of the nodes.
 //!
 //! ```no_run
 //! use std::path::Path;
@@ -81,11 +81,12 @@ impl fmt::Debug for Issued {
 }
 
 impl Authority {
-    /// Creates a CA with a new key, valid for ten years. Its subject is `name` and the end of its public key, so that
-    /// two CAs never have the same one. If that is too long, the end of `name` is left out.
+    /// Creates a CA with a new key, valid for ten years. Its subject is `name` and the end of its public key,
+    /// so that two CAs never have the same one. If that is too long, the end of `name` is left out.
     ///
     /// # Errors
-    /// The name is empty or longer than 64 characters, the machine has no random numbers, or its clock is wrong.
+    /// The name is empty or longer than 64 characters, the machine has no random numbers, or its clock is
+    /// wrong.
     pub fn new(name: &str) -> Result<Authority, CertsError> {
         if name.trim().is_empty() || name.chars().count() > MAX_CA_NAME {
             return Err(CertsError::BadName { of: "a CA", given: name.chars().take(80).collect() });
@@ -161,21 +162,21 @@ impl Authority {
         self.issuer.key().serialize_pem()
     }
 
-    /// Issues a certificate with a new key for a node. It is valid for two years, but no longer than the CA, and from
-    /// one day ago, because clocks differ. Both ends of a connection can use it.
+    /// Issues a certificate with a new key for a node. It is valid for two years, but no longer than the CA,
+    /// and from one day ago, because clocks differ. Both ends of a connection can use it.
     ///
-    /// The URI `spiffe://diskeyval/<id>` identifies the node. For other programs, the certificate also has the id as
-    /// its CN, and as a DNS name if possible.
+    /// The URI `spiffe://diskeyval/<id>` identifies the node. For other programs, the certificate also has
+    /// the id as its CN, and as a DNS name if possible.
     ///
     /// # Errors
-    /// The machine has no random numbers, or its clock is wrong; or the subject of a CA that was made elsewhere has an
-    /// unsupported form.
+    /// The machine has no random numbers, or its clock is wrong; or the subject of a CA that was made
+    /// elsewhere has an unsupported form.
     pub fn issue_node(&self, id: &NodeId) -> Result<Issued, CertsError> {
         self.issue_node_for_hosts(id, &[])
     }
 
-    /// Works like [`issue_node`](Authority::issue_node), and adds DNS names or IP addresses. Redis clients compare those with the host
-    /// that they connect to; nodes do not.
+    /// Works like [`issue_node`](Authority::issue_node), and adds DNS names or IP addresses. Redis clients
+    /// compare those with the host that they connect to; nodes do not.
     ///
     /// # Errors
     /// [`CertsError::BadHost`]; otherwise as [`issue_node`](Authority::issue_node).
@@ -197,7 +198,8 @@ impl Authority {
     }
 
     /// Issues a certificate with a new key for a client that is not a node. Only the URI
-    /// `spiffe://diskeyval/client/<name>` identifies the client: there is no CN that could be taken for that of a node.
+    /// `spiffe://diskeyval/client/<name>` identifies the client: there is no CN that could be taken for that
+    /// of a node.
     ///
     /// # Errors
     /// [`CertsError::BadName`] if the name is not 1 to 63 of `A-Z a-z 0-9 _ . -`; otherwise as
@@ -276,8 +278,8 @@ fn uri(identity: &Identity) -> Result<SanType, CertsError> {
     Ok(SanType::URI(identity.uri().try_into().map_err(crypto)?))
 }
 
-/// Returns a name that no other CA has. With equal names, a certificate of the other CA would be reported as a forgery
-/// instead of as unknown.
+/// Returns a name that no other CA has. With equal names, a certificate of the other CA would be reported as
+/// a forgery instead of as unknown.
 fn unique_name(name: &str, key: &KeyPair) -> String {
     let tail = hex::encode(Vec::from_iter(key.public_key_raw().iter().rev().take(4).copied()));
     let name: String = name.chars().take(MAX_CA_NAME - 1 - tail.len()).collect();

@@ -62,7 +62,8 @@ impl fmt::Display for BackupError {
             BackupError::Damaged { path, source: BadBackup { at, why } } if why == BYTES_FOLLOW_BACKUP => {
                 write!(
                     f,
-                    "{}: {why}, perhaps a message from stderr; the backup is the first {at} bytes, so copy them with `head -c {at}`",
+                    "{}: {why}, perhaps a message from stderr; the backup is the first {at} bytes, so copy \
+                     them with `head -c {at}`",
                     path.display()
                 )
             }
@@ -102,8 +103,8 @@ impl From<StartError> for BackupError {
     }
 }
 
-/// Writes a backup to a new file, and returns its revision when the file is durable. Only its owner can read the file. One that
-/// exists is not overwritten.
+/// Writes a backup to a new file, and returns its revision when the file is durable. Only its owner can read
+/// the file. One that exists is not overwritten.
 ///
 /// # Errors
 /// The file exists or cannot be written. Nothing of it is left then.
@@ -113,7 +114,8 @@ pub fn save_backup(backup: BackupStream, path: impl AsRef<Path>) -> Result<u64, 
     Ok(revision)
 }
 
-/// Writes the chunks of a backup to a new file, as [`save_backup`] does. The file gets its name when it is complete.
+/// Writes the chunks of a backup to a new file, as [`save_backup`] does. The file gets its name when it is
+/// complete.
 ///
 /// # Errors
 /// As [`save_backup`], and the first one among the chunks.
@@ -152,7 +154,8 @@ pub fn save_chunks<E: From<BackupError>>(
     sync(directory).map_err(failed)
 }
 
-/// Creates a file that vanishes with this process, and returns the path by which it can be given a name. Not every file system can.
+/// Creates a file that vanishes with this process, and returns the path by which it can be given a name. Not
+/// every file system can.
 #[cfg(target_os = "linux")]
 fn unnamed_file(directory: &Path) -> Option<(File, PathBuf)> {
     use rustix::fd::AsRawFd;
@@ -240,7 +243,8 @@ mod tests {
         let damaged = BackupError::Damaged { path: path.clone(), source };
         assert_eq!(
             format!("{damaged}"),
-            "backup.dkv: the backup cannot be used from byte 7 on: the rest is missing; use another copy or an older backup"
+            "backup.dkv: the backup cannot be used from byte 7 on: the rest is missing; use another copy or \
+             an older backup"
         );
         let full = BackupError::File { path: path.clone(), source: io::ErrorKind::StorageFull.into() };
         assert_eq!(format!("{full}"), "backup.dkv: no storage space; make room there");

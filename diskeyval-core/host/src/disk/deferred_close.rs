@@ -1,5 +1,5 @@
-//! Closes removed files, which releases their blocks. For a large file, that takes as long as dozens of flushes, so it is
-//! done on a thread of its own.
+//! Closes removed files, which releases their blocks. For a large file, that takes as long as dozens of
+//! flushes, so it is done on a thread of its own.
 
 use std::fs::File;
 use std::sync::Arc;
@@ -7,6 +7,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread::{self, JoinHandle};
 
 use crate::clock::Clock;
+use crate::threads::spawn_thread;
 
 type Queued = (File, Arc<()>);
 
@@ -23,8 +24,8 @@ impl DeferredClose {
     pub(crate) fn close(&mut self, file: File) {
         if self.running.is_none() {
             let (files, received) = mpsc::channel();
-            let thread = thread::Builder::new().name("dkv-close".into());
-            let thread = thread.spawn(move || close_all(&received));
+            let name = "dkv-close";
+            let thread = spawn_thread(name, move || close_all(&received));
             self.running = thread.ok().map(|thread| (files, thread));
         }
         // Without a thread, the file is closed here.
@@ -48,8 +49,8 @@ impl DeferredClose {
     }
 }
 
-/// Closes each file that arrives, and then sleeps for as long as that took. A snapshot removes dozens of files, and the
-/// node needs the processor as well.
+/// Closes each file that arrives, and then sleeps for as long as that took. A snapshot removes dozens of
+/// files, and the node needs the processor as well.
 fn close_all(files: &Receiver<Queued>) {
     let clock = Clock::new();
     for file in files {

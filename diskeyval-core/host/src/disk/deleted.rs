@@ -81,7 +81,8 @@ impl SafetyCopies {
         names.iter().rev().map(|name| self.file(name)).collect()
     }
 
-    /// Removes the copies that are a day old, and those whose newer ones exceed a size or a number. Returns the size of the others.
+    /// Removes the copies that are a day old, and those whose newer ones exceed a size or a number. Returns
+    /// the size of the others.
     ///
     /// So no copy is removed early while an older one stays, which would restore older values.
     pub(crate) fn prune(&self, max_bytes: u64) -> u64 {
@@ -96,7 +97,8 @@ impl SafetyCopies {
             } else if copy.remove() {
                 warn!(
                     target: log::FILES,
-                    "the copy of deleted keys {} was removed early, since the newer copies exceed the quota or number {MAX_COPIES}",
+                    "the copy of deleted keys {} was removed early, since the newer copies exceed the quota \
+                     or number {MAX_COPIES}",
                     copy.path().display()
                 );
             }
@@ -108,7 +110,8 @@ impl SafetyCopies {
     pub(crate) fn make_room(&self) -> bool {
         let removed = self.list().iter().filter(|copy| copy.remove()).count();
         if removed > 0 {
-            warn!(target: log::FILES, "the disk is full, so the copies of deleted keys in {} were removed", self.path().display());
+            warn!(target: log::FILES, "the disk is full, so the copies of deleted keys in {} were \
+                removed", self.path().display());
         }
         removed > 0
     }

@@ -16,7 +16,8 @@ use crate::error::StartError;
 use crate::log::{self, warn};
 use crate::takeover::take_over;
 
-/// The name of the lock file, which always stays. Not every system can lock a directory, and the first releases lock only this file.
+/// The name of the lock file, which always stays. Not every system can lock a directory, and the first
+/// releases lock only this file.
 const LOCK: &str = "lock";
 
 /// The prefix of files that are not complete yet.
@@ -42,7 +43,8 @@ impl Directory {
     /// release it.
     ///
     /// # Errors
-    /// Why the directory cannot be used, or which process uses it. A backup may not have been restored to its end there.
+    /// Why the directory cannot be used, or which process uses it. A backup may not have been restored to its
+    /// end there.
     pub fn open(path: &str) -> Result<Directory, StartError> {
         let directory = Directory::lock(open_or_create(path)?)?;
         let path = directory.files().path().to_path_buf();
@@ -53,8 +55,9 @@ impl Directory {
         }
     }
 
-    /// Opens an empty directory for a restore, and creates it if it is missing. Until [`end_restore`], [`open`](Directory::open)
-    /// refuses it: a node that found a part of its files would begin with an empty store.
+    /// Opens an empty directory for a restore, and creates it if it is missing. Until [`end_restore`],
+    /// [`open`](Directory::open) refuses it: a node that found a part of its files would begin with an empty
+    /// store.
     pub(crate) fn begin_restore(path: &str) -> Result<Directory, StartError> {
         let failed = |source| StartError::Directory { path: path.into(), source };
         let files = open_or_create(path)?;
@@ -84,7 +87,8 @@ impl Directory {
         Ok(Directory { shared: Arc::new(DataDirectory::new(files)), _directory_lock, lock_file })
     }
 
-    /// Restores the locks after a removal, and checks whether the path still leads to this directory. May block.
+    /// Restores the locks after a removal, and checks whether the path still leads to this directory. May
+    /// block.
     pub(super) fn check(&mut self) -> Location {
         // No file can be created in a removed directory. After any failure, the next call tries again.
         let is_removed = self.restore_lock_file().is_err_and(|error| error.kind() == ErrorKind::NotFound);
@@ -107,10 +111,12 @@ impl Directory {
         Ok(())
     }
 
-    /// Locks the directory that is now at the path, and uses it in place of the removed one, unless it has the files of a node.
+    /// Locks the directory that is now at the path, and uses it in place of the removed one, unless it has
+    /// the files of a node.
     fn adopt_path(&mut self) -> io::Result<()> {
         let found = OpenDirectory::open(self.files().path())?;
-        // Checked before locking, to leave a directory with data untouched, and again since a node may have run there meanwhile.
+        // Checked before locking, to leave a directory with data untouched, and again since a node may have
+        // run there meanwhile.
         check_unused(&found)?;
         let locks = (found.try_lock()?, lock_file(&found)?);
         check_unused(&found)?;
@@ -118,7 +124,8 @@ impl Directory {
         (self._directory_lock, self.lock_file) = locks;
         self.files().replace_by(found);
         let path = self.files().path().display();
-        warn!(target: log::FILES, "the directory {path} was removed and created again; this node writes its files back");
+        warn!(target: log::FILES, "the directory {path} was removed and created again; this node writes its \
+            files back");
         Ok(())
     }
 
@@ -165,7 +172,8 @@ fn open_or_create(path: &str) -> Result<OpenDirectory, StartError> {
     // The path stays valid if the working directory changes later.
     let path =
         std::path::absolute(path).map_err(|source| StartError::Directory { path: path.into(), source })?;
-    // A directory that exists keeps its mode, which its owner may have chosen: the files have modes of their own.
+    // A directory that exists keeps its mode, which its owner may have chosen: the files have modes of their
+    // own.
     create_durably(&path, permissions::create_dir)
         .and_then(|()| OpenDirectory::open(&path))
         .map_err(|source| cannot_use(&path, None, source))
@@ -204,7 +212,8 @@ fn holder(files: &OpenDirectory) -> Option<u32> {
     files.file(LOCK, Access::Read).and_then(io::read_to_string).ok()?.trim().parse().ok()
 }
 
-/// Checks that this process can use the files of the node, and removes those that a killed process has left incomplete.
+/// Checks that this process can use the files of the node, and removes those that a killed process has left
+/// incomplete.
 fn check_files(files: &OpenDirectory) -> Result<(), StartError> {
     let path = files.path();
     for name in files.names().map_err(|source| cannot_use(path, None, source))? {

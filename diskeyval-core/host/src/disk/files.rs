@@ -32,18 +32,20 @@ const MIN_OPEN: usize = 8;
 /// How much of a new file is filled at a time, and the largest size of combined writes.
 const CHUNK: usize = 1 << 20;
 
-/// The least time between two checks of the directory. The engine asks for a read in every second, so that no check is later.
+/// The least time between two checks of the directory. The engine asks for a read in every second, so that no
+/// check is later.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(500);
 
-const QUOTA_ADVICE: &str = "a disk quota is exceeded, and a node cannot see a quota in advance: raise the quota to five times the \
-    size of the data, and set `compactEvery` to an eighth of the quota";
+const QUOTA_ADVICE: &str = "a disk quota is exceeded, and a node cannot see a quota in advance: raise the \
+    quota to five times the size of the data, and set `compactEvery` to an eighth of the quota";
 
 /// The files of a directory.
 #[derive(Debug)]
 pub struct Files {
     directory: Directory,
     open: BTreeMap<FileName, OpenFile>,
-    /// The number of files that stay open, unless more have data that is not durable yet. Only an open file survives a removal.
+    /// The number of files that stay open, unless more have data that is not durable yet. Only an open file
+    /// survives a removal.
     max_open: usize,
     uses: u64,
     /// A buffer to combine writes to adjacent places.
@@ -145,8 +147,8 @@ impl Files {
         }
     }
 
-    /// Repeats an operation that lacks room: once removed files are closed, then with fewer open files, or without the copies of
-    /// deleted keys.
+    /// Repeats an operation that lacks room: once removed files are closed, then with fewer open files, or
+    /// without the copies of deleted keys.
     fn with_room<T>(&mut self, mut operation: impl FnMut(&mut Files) -> io::Result<T>) -> io::Result<T> {
         let mut done = operation(self);
         if done.as_ref().is_err_and(lacks_space_or_descriptors) && self.removed.wait() {
@@ -178,7 +180,8 @@ impl Files {
     /// the whole file or none.
     fn create(&mut self, file: FileName, size: u64) -> io::Result<()> {
         if self.restore_removed() == Location::Removed {
-            // After any other error the node halts, and closes the last copy of its files. After this one, it tries again.
+            // After any other error the node halts, and closes the last copy of its files. After this one, it
+            // tries again.
             return Err(ErrorKind::StorageFull.into());
         }
         let (name, unfinished) = (file.to_string(), unfinished_name(file));
@@ -267,8 +270,8 @@ impl Files {
         Ok(bytes.into())
     }
 
-    /// Writes back all open files that another program has removed, before their content is lost. The scrub finds that other files
-    /// are missing, and the node writes those again from memory.
+    /// Writes back all open files that another program has removed, before their content is lost. The scrub
+    /// finds that other files are missing, and the node writes those again from memory.
     fn restore_removed(&mut self) -> Location {
         let location = self.directory.check();
         if location == Location::Removed {
@@ -278,7 +281,8 @@ impl Files {
             self.open.iter().filter(|(_, open)| open.file.metadata().is_ok_and(|found| is_deleted(&found)));
         for file in removed.map(|(file, _)| *file).collect::<Vec<_>>() {
             if let Err(error) = self.restore_file(file) {
-                warn!(target: log::FILES, %file, %error, "this file was removed by another process while it is in use, and cannot be restored");
+                warn!(target: log::FILES, %file, %error, "this file was removed by another process while it \
+                    is in use, and cannot be restored");
                 // The file can still be read. An incomplete copy only takes space.
                 let _ = self.directory.files().remove(&unfinished_name(file));
             }
@@ -302,7 +306,8 @@ impl Files {
         copy.sync_all()?;
         self.directory.files().rename(&unfinished, &file.to_string())?;
         self.directory.files().sync()?;
-        warn!(target: log::FILES, %file, "this file was removed by another process while it is in use; it is restored");
+        warn!(target: log::FILES, %file, "this file was removed by another process while it is in use; it is \
+            restored");
         // Everything in the copy is durable.
         self.open.insert(file, OpenFile { file: copy, dirty: false, used: self.uses });
         Ok(())
@@ -387,7 +392,8 @@ fn is_full(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
 }
 
-/// Returns a sixteenth of the file descriptors of this process. With the usual 1024, that covers the files of nearly every node.
+/// Returns a sixteenth of the file descriptors of this process. With the usual 1024, that covers the files of
+/// nearly every node.
 fn max_open_files() -> usize {
     #[cfg(unix)]
     if let Some(limit) = rustix::process::getrlimit(rustix::process::Resource::Nofile).current {
@@ -413,12 +419,12 @@ fn is_deleted(_: &fs::Metadata) -> bool {
     false
 }
 
-/// Drops a file up to the end of a read from the cache of the operating system, so that the next read shows what the disk
-/// holds. Written data that is not durable yet stays in the cache.
+/// Drops a file up to the end of a read from the cache of the operating system, so that the next read shows
+/// what the disk holds. Written data that is not durable yet stays in the cache.
 #[cfg(target_os = "linux")]
 fn evict_from_cache(file: &File, end: u64, size: u64) {
-    // Linux drops the pieces of its cache only as a whole, and they can be larger than a read. So this begins at the start
-    // of the file. Without a length it goes to the end.
+    // Linux drops the pieces of its cache only as a whole, and they can be larger than a read. So this begins
+    // at the start of the file. Without a length it goes to the end.
     let len = std::num::NonZeroU64::new(end).filter(|_| end < size);
     // Without this, corruption is only found later.
     let _ = rustix::fs::fadvise(file, 0, len, rustix::fs::Advice::DontNeed);
@@ -467,7 +473,8 @@ fn read_at(mut file: &File, bytes: &mut [u8], at: u64) -> io::Result<usize> {
     file.read(bytes)
 }
 
-/// Returns `true` if the result of `what` can be reported together with that of `next`: both write the same file.
+/// Returns `true` if the result of `what` can be reported together with that of `next`: both write the same
+/// file.
 pub fn completes_with(what: &DiskOp, next: &DiskOp) -> bool {
     match (what, next) {
         (DiskOp::Write { file, .. }, DiskOp::Write { file: next, .. } | DiskOp::Sync { file: next }) => {

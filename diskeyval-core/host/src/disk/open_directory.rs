@@ -1,5 +1,6 @@
-//! A directory that was opened once. On Unix its files are reached through that descriptor, so a later mount or rename at its path
-//! cannot redirect an operation. Other systems use paths, and do not let a directory with open files be renamed.
+//! A directory that was opened once. On Unix its files are reached through that descriptor, so a later mount
+//! or rename at its path cannot redirect an operation. Other systems use paths, and do not let a directory
+//! with open files be renamed.
 
 #[cfg(unix)]
 mod by_descriptor;

@@ -1,5 +1,5 @@
-//! The permissions of files and directories with keys and values: only their owner can read them. Also the error for a file
-//! that belongs to another user.
+//! The permissions of files and directories with keys and values: only their owner can read them. Also the
+//! error for a file that belongs to another user.
 
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind};

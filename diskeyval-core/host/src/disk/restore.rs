@@ -1,4 +1,5 @@
-//! Creates the directory of a node from a backup: a node runs without connections until it has written the keys.
+//! Creates the directory of a node from a backup: a node runs without connections until it has written the
+//! keys.
 
 use std::fs;
 use std::io;
@@ -24,15 +25,17 @@ use crate::error::StartError;
 /// How long a directory may take to get the keys of a backup.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
-/// Creates the directory of a node with the keys of a backup. Started there, the node is the only member of a new cluster, and
-/// others can join it.
+/// Creates the directory of a node with the keys of a backup. Started there, the node is the only member of a
+/// new cluster, and others can join it.
 ///
-/// The time since the date of the backup counts ([`Backup::as_of`]): keys and leases that have expired are left out, and the others
-/// have that much less to live. The time until the node is started is an outage, which hardly counts, so start it soon.
+/// The time since the date of the backup counts ([`Backup::as_of`]): keys and leases that have expired are
+/// left out, and the others have that much less to live. The time until the node is started is an outage,
+/// which hardly counts, so start it soon.
 ///
-/// Revisions of the new cluster are greater than those of the former one, even if that went on after the backup, so they stay valid
-/// as fencing tokens: the first one follows from the time of day. `above` raises them further, which is needed only if the clock of this
-/// machine is earlier than that of an earlier restore.
+/// Revisions of the new cluster are greater than those of the former one, even if that went on after the
+/// backup, so they stay valid as fencing tokens: the first one follows from the time of day. `above` raises
+/// them further, which is needed only if the clock of this machine is earlier than that of an earlier
+/// restore.
 ///
 /// After a crash at any time, the directory is complete, or no node starts there
 /// ([`StartError::HalfRestored`]).
@@ -49,8 +52,8 @@ pub fn restore(
     restore_with(backup, dir.as_ref(), config, above, |files| files)
 }
 
-/// Works like [`restore`], for a cluster whose nodes have the name `cluster` in [`Config::cluster`]. A backup does not have the name,
-/// and a node refuses a directory with another one.
+/// Works like [`restore`], for a cluster whose nodes have the name `cluster` in [`Config::cluster`]. A backup
+/// does not have the name, and a node refuses a directory with another one.
 ///
 /// # Errors
 /// As [`restore`], or the name is invalid.

@@ -1,4 +1,5 @@
-//! Reads text as it occurs in practice: with a byte order mark, in UTF-16 from a Windows shell, with comments in an old code page.
+//! Reads text as it occurs in practice: with a byte order mark, in UTF-16 from a Windows shell, with comments
+//! in an old code page.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -12,13 +13,15 @@ const MAX_FILE: u64 = 1 << 20;
 /// `>>` of PowerShell appends UTF-16 to any file.
 const MIXED: &str = "only a part of it is UTF-16: save each part as UTF-8, and join them again";
 
-/// Returns the input without its byte order mark, and in UTF-8 if that mark says UTF-16. All other bytes pass as they are.
+/// Returns the input without its byte order mark, and in UTF-8 if that mark says UTF-16. All other bytes pass
+/// as they are.
 pub fn decoded(input: impl Read) -> impl Read {
     let input = DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input);
     WholeCharacters { input, last: [0; 3] }
 }
 
-/// Fails at the end of an input that was cut within a character. The decoder replaces that, which would complete the last value.
+/// Fails at the end of an input that was cut within a character. The decoder replaces that, which would
+/// complete the last value.
 struct WholeCharacters<R> {
     input: R,
     last: [u8; 3],
@@ -32,14 +35,17 @@ impl<R: Read> Read for WholeCharacters<R> {
         }
         if read == 0 && self.last == "\u{fffd}".as_bytes() {
             return Err(invalid(
-                "it ends in the middle of a character, as UTF-16 does that was cut or appended to: save it as UTF-8".into(),
+                "it ends in the middle of a character, as UTF-16 does that was cut or appended to: save it \
+                 as UTF-8"
+                    .into(),
             ));
         }
         Ok(read)
     }
 }
 
-/// Refuses the beginning of a [`decoded`] text if it is UTF-16 that had no byte order mark. Our texts begin with ASCII.
+/// Refuses the beginning of a [`decoded`] text if it is UTF-16 that had no byte order mark. Our texts begin
+/// with ASCII.
 ///
 /// # Errors
 /// [`io::ErrorKind::InvalidData`], with the remedy.
@@ -50,7 +56,8 @@ pub fn check_start_of_text(start: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
-/// Reads a text file of at most 1 MiB, in UTF-8 or UTF-16. Removes byte order marks, and ends all lines with a line feed.
+/// Reads a text file of at most 1 MiB, in UTF-8 or UTF-16. Removes byte order marks, and ends all lines with
+/// a line feed.
 ///
 /// # Errors
 /// Those of the operating system; [`io::ErrorKind::InvalidData`] if the file is too large, or has a line in
@@ -77,9 +84,9 @@ pub fn read_pem(path: &Path) -> io::Result<String> {
     let bytes = read(path)?;
     // The file begins with an ASN.1 sequence, and has no marker. A short one can be valid UTF-8 by chance.
     if bytes.starts_with(b"0") && !bytes.windows(11).any(|part| part == b"-----BEGIN ") {
-        let why = "it is binary, and PEM text is wanted: `openssl x509 -inform der -in OLD -out NEW.pem` converts a \
-                   certificate, `openssl pkey -inform der -in OLD -out NEW.pem` a key, and `openssl pkcs12 -in OLD -nodes \
-                   -out NEW.pem` both of PKCS#12 (.p12, .pfx)";
+        let why = "it is binary, and PEM text is wanted: `openssl x509 -inform der -in OLD -out NEW.pem` \
+                   converts a certificate, `openssl pkey -inform der -in OLD -out NEW.pem` a key, and \
+                   `openssl pkcs12 -in OLD -nodes -out NEW.pem` both of PKCS#12 (.p12, .pfx)";
         return Err(invalid(why.to_owned()));
     }
     let text = String::from_utf8_lossy(&bytes);

@@ -11,7 +11,7 @@
 use std::io;
 use std::mem;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
-use std::thread::{self, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::Duration;
 
 use diskeyval_proto::{DiskOp, Input, NodeId, OpId};
@@ -19,8 +19,10 @@ use diskeyval_proto::{DiskOp, Input, NodeId, OpId};
 use super::files::DiskBackend;
 use super::worker::{DiskReport, DiskWorker};
 use crate::sync::lock;
+use crate::threads::spawn_thread;
 
-/// The driver's side. Dropping it before [`finish`](DiskThread::finish) discards the operations that have not begun.
+/// The driver's side. Dropping it before [`finish`](DiskThread::finish) discards the operations that have not
+/// begun.
 pub struct DiskThread {
     shared: Arc<Shared>,
     /// The operations of this turn.
@@ -73,8 +75,8 @@ impl DiskThread {
             wake,
         });
         let (serving, worker) = (shared.clone(), DiskWorker::new(node.clone(), backend));
-        let thread = thread::Builder::new().name(format!("dkv-{node}-disk"));
-        let thread = thread.spawn(move || serve(&serving, worker))?;
+        let name = format!("dkv-{node}-disk");
+        let thread = spawn_thread(&name, move || serve(&serving, worker))?;
         Ok(DiskThread { shared, turn: Vec::new(), thread: Some(thread) })
     }
 
@@ -110,8 +112,9 @@ impl DiskThread {
         inputs.extend(waiting.into_iter().map(|(op, result)| Input::Disk { op, result }));
     }
 
-    /// Lets the thread finish its operations, and waits until it has ended, for `span` at most. If an operation hangs for longer, this returns
-    /// `false`, and the thread keeps the directory until the operation returns.
+    /// Lets the thread finish its operations, and waits until it has ended, for `span` at most. If an
+    /// operation hangs for longer, this returns `false`, and the thread keeps the directory until the
+    /// operation returns.
     pub fn finish(&mut self, span: Duration) -> bool {
         self.send();
         lock(&self.shared.orders).closed = true;

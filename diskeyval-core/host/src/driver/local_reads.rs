@@ -4,6 +4,9 @@
 //! thread still reading goes on, and leaves the keys marked as outdated.
 //!
 //! An inline callback runs on the thread of the driver, and cannot ask it. So that thread has the state while it delivers answers.
+//!
+//! The keys are withdrawn for each turn. If they stayed published, each write would copy its leaf, and with a
+//! lock, a preempted reader would stall the node.
 
 use std::cell::RefCell;
 use std::ptr;

@@ -24,6 +24,7 @@ pub(crate) fn with_memory(limits: &Limits) -> Limits {
 
 /// Returns the least of the limits of cgroups, the resource limits and the memory of the machine, as far as they are known.
 fn process_limit() -> Option<usize> {
+    // The crate `sysinfo` misses limits of cgroups.
     let least = cgroup_limit(read).into_iter().chain(machine_memory(read)).chain(resource_limit()).min()?;
     Some(usize::try_from(least).unwrap_or(usize::MAX).max(MIN_MEMORY))
 }

@@ -71,6 +71,11 @@ impl NodeState {
         self.leases.get(&handle).map_or(Duration::ZERO, |until| until.since(self.clock.now()))
     }
 
+    /// Returns `true` if a lease was granted, and the engine has not reported its end.
+    pub(crate) fn keeps_lease(&self, handle: u64) -> bool {
+        self.leases.contains_key(&handle)
+    }
+
     /// Marks the directory as read.
     pub fn open(&mut self) -> bool {
         self.is_open = true;

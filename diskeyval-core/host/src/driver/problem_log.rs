@@ -15,7 +15,7 @@ pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 /// A problem is logged once it has lasted so long.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The same for a problem that a start, a stop or a change of the members can explain. A first founding takes up to 40 s.
+/// The same for a problem that a start, a stop or a change of the members can explain. A first bootstrap takes up to 40 s.
 const PATIENCE_AFTER_CHANGE: Duration = Duration::from_secs(60);
 
 /// A problem has ended once it has been absent for so long. One that comes and goes faster counts as lasting.

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::Duration;
 
 use diskeyval_proto::internal::SmallSort;
@@ -23,6 +22,7 @@ use crate::driver::node_state::StopReason;
 use crate::error::{StartError, io_error_text};
 use crate::log::{self, info, warn};
 use crate::sync::lock;
+use crate::threads::spawn_thread;
 
 /// The minimum time between two flight recordings that a node saves by itself, and the number of files that it keeps.
 const MIN_SAVE_INTERVAL: Duration = Duration::from_secs(3600);
@@ -191,8 +191,12 @@ impl Recorders {
 
     fn spawn(&self, job: impl FnOnce() + Send + 'static) -> io::Result<()> {
         let running = self.threads.0.clone();
-        let thread = thread::Builder::new().name(format!("dkv-{}-record", self.node));
-        thread.spawn(move || (job(), drop(running))).map(drop)
+        let name = format!("dkv-{}-record", self.node);
+        spawn_thread(&name, move || {
+            job();
+            drop(running);
+        })
+        .map(drop)
     }
 
     fn record_to(

@@ -1,5 +1,5 @@
-//! The table of all connections to nodes and remote clients. It turns the reports of an adapter into inputs of the engine, and decides
-//! when a connection has to end. It has no socket.
+//! The table of all connections to nodes and remote clients. It turns the reports of an adapter into inputs
+//! of the engine, and decides when a connection has to end. It has no socket.
 //!
 //! ```text
 //! admission.rs: accepted ─────────────────┐
@@ -77,7 +77,8 @@ enum Stage {
         /// Why the file descriptors suffice only for a member. The certificate tells whether this is one.
         refusal_of_clients: Option<String>,
     },
-    /// The engine knows the connection. The end of the peer's chain is kept, since finding it can take checks of signatures.
+    /// The engine knows the connection. The end of the peer's chain is kept, since finding it can take checks
+    /// of signatures.
     Open(Box<(Peer, Option<ChainEnd>)>),
     Closing,
 }
@@ -111,7 +112,8 @@ impl Connections {
         }
     }
 
-    /// Takes the reports of the adapter. The clock is read afterwards, so that no input is newer than the time of its turn.
+    /// Takes the reports of the adapter. The clock is read afterwards, so that no input is newer than the
+    /// time of its turn.
     pub fn collect(&mut self, io: &mut dyn Io) {
         io.collect(&mut self.reports);
     }
@@ -152,7 +154,8 @@ impl Connections {
         }
     }
 
-    /// Uses new certificates from now on. Ends the handshakes with the old ones, and the connections of peers that are no longer trusted.
+    /// Uses new certificates from now on. Ends the handshakes with the old ones, and the connections of peers
+    /// that are no longer trusted.
     pub fn renew(&mut self, io: &mut dyn Io, policy: &Policy) {
         self.policy = policy.clone();
         for conn in self.ids() {
@@ -259,7 +262,8 @@ impl Connections {
             ) => why.clone(),
             (Ok(peer), _) => {
                 let (who, end) = (peer.who.clone(), self.policy.end_of(peer.who.clone(), &peer.certificates));
-                debug!(target: log::CONNECTIONS, node = %self.node, %conn, ?remote, %who, "a connection is open");
+                debug!(target: log::CONNECTIONS, node = %self.node, %conn, ?remote, %who, "a connection is \
+                    open");
                 self.inputs.push(Input::Opened { conn, who, origin: *origin });
                 self.admission.handshakes.end(conn);
                 return self.enter(conn, Stage::Open(Box::new((peer, end))), None);

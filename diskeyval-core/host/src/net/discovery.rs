@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use std::{fs, io, thread};
+use std::{fs, io};
 
 use diskeyval_proto::internal::SmallSort;
 use diskeyval_proto::internal::node_of_superblock;
@@ -16,6 +16,7 @@ use crate::crypto::seed;
 use crate::error::{StartError, io_error_text};
 use crate::net::sockets::resolve;
 use crate::sync::lock;
+use crate::threads::spawn_thread;
 
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -88,7 +89,7 @@ impl Resolver {
                 }
             }
         };
-        thread::Builder::new().name(format!("dkv-{node}-dns")).spawn(follow).map(|_| resolver)
+        spawn_thread(&format!("dkv-{node}-dns"), follow).map(|_| resolver)
     }
 
     /// Returns the requests that tell the engine of new answers, once.
@@ -117,12 +118,14 @@ fn resolve_all(
             Err(error) => {
                 let (host, error) = (name.host(), io_error_text(&error));
                 trouble = Some(format!(
-                    "the name {host} does not resolve ({error}): it must list every replica, also those that are not ready"
+                    "the name {host} does not resolve ({error}): it must list every replica, also those that \
+                     are not ready"
                 ));
             }
         }
     }
-    // On Debian and Ubuntu, the name of a machine is 127.0.1.1 on that machine. The other replicas must not get that address.
+    // On Debian and Ubuntu, the name of a machine is 127.0.1.1 on that machine. The other replicas must not
+    // get that address.
     let is_own_alias =
         |address: &SocketAddr| is_loopback(address) && address.port() == own.port() && !is_loopback(&own);
     let has_remote = found.iter().any(|address| !is_loopback(address));
@@ -140,7 +143,8 @@ fn resolve_all(
     (addresses, trouble)
 }
 
-/// Returns the address at which the listed replicas reach this one. Replicas on other machines get no loopback address.
+/// Returns the address at which the listed replicas reach this one. Replicas on other machines get no
+/// loopback address.
 fn own_address(
     listed: &[Address],
     advertised: Option<&Address>,
@@ -173,14 +177,14 @@ pub(crate) fn without_loopback(answers: Vec<SocketAddr>) -> Vec<SocketAddr> {
     prefer(answers, |address| !is_loopback(address))
 }
 
-/// Of a name with both families, keeps the one on which this node listens. The other replicas listen in the same way, so their
-/// addresses of the other family would look like replicas that are down.
+/// Of a name with both families, keeps the one on which this node listens. The other replicas listen in the
+/// same way, so their addresses of the other family would look like replicas that are down.
 fn of_own_family(answers: Vec<SocketAddr>, own: SocketAddr) -> Vec<SocketAddr> {
     prefer(answers, |address| own.ip() == Ipv6Addr::UNSPECIFIED || is_v4(address) == is_v4(&own))
 }
 
-/// Of a name with both families, drops the one in which this machine has no route to any address, as when IPv6 is off. A single
-/// address without a route stays, since it may be a member.
+/// Of a name with both families, drops the one in which this machine has no route to any address, as when
+/// IPv6 is off. A single address without a route stays, since it may be a member.
 fn of_routed_family(
     answers: Vec<SocketAddr>,
     source_towards: impl Fn(&SocketAddr) -> Option<IpAddr>,
@@ -218,7 +222,8 @@ fn address_of(found: &SocketAddr) -> Option<Address> {
 mod tests {
     use super::*;
 
-    /// Returns the hosts that a node finds. `answers` has the addresses of each name, with `|` between the names.
+    /// Returns the hosts that a node finds. `answers` has the addresses of each name, with `|` between the
+    /// names.
     fn found(listens: &str, answers: &str) -> String {
         found_without(listens, answers, "")
     }

@@ -1,5 +1,6 @@
-//! The file descriptors of this process. Files and connections share them. Without any, a node can neither create the next file
-//! of its log nor connect to other members, so each kind of connection leaves a reserve for the more important kinds.
+//! The file descriptors of this process. Files and connections share them. Without any, a node can neither
+//! create the next file of its log nor connect to other members, so each kind of connection leaves a reserve
+//! for the more important kinds.
 
 use std::io;
 
@@ -14,7 +15,8 @@ pub enum ConnectionKind {
     Operator,
 }
 
-/// The number of file descriptors reserved for the files of nodes, and again for each more important kind of connection.
+/// The number of file descriptors reserved for the files of nodes, and again for each more important kind of
+/// connection.
 #[cfg(unix)]
 const RESERVED: u64 = 32;
 
@@ -54,11 +56,12 @@ fn available(limit: u64, kind: ConnectionKind) -> u64 {
     limit - reserves * RESERVED.min(limit / 8)
 }
 
-/// Lets this process open as many files as it may: raises the soft limit (`ulimit -n`, often 1024) to the hard one. Returns the
-/// limit in force, or `None` if there is none.
+/// Lets this process open as many files as it may: raises the soft limit (`ulimit -n`, often 1024) to the
+/// hard one. Returns the limit in force, or `None` if there is none.
 ///
-/// Each connection counts as a file. The command `diskeyval` does this at its start. A node in a program of yours does not, since
-/// the limit belongs to the process: call this in `main` if you expect many connections. Programs that use `select` cannot.
+/// Each connection counts as a file. The command `diskeyval` does this at its start. A node in a program of
+/// yours does not, since the limit belongs to the process: call this in `main` if you expect many
+/// connections. Programs that use `select` cannot.
 #[doc(alias = "ulimit")]
 #[doc(alias = "RLIMIT_NOFILE")]
 pub fn raise_file_limit() -> Option<u64> {

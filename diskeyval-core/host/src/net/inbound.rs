@@ -1,4 +1,5 @@
-//! Counts and logs inbound connections that end before the engine knows of them. `troubles.rs` decides counters and levels.
+//! Counts and logs inbound connections that end before the engine knows of them. `troubles.rs` decides
+//! counters and levels.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -65,7 +66,10 @@ impl InboundConnections {
 
     /// Counts a connection that was closed because too few file descriptors are left.
     pub fn lacks_files(&mut self, from: SocketAddr, error: &io::Error) {
-        log_trouble!(self.count(Trouble::NoRoom), [node = %self.node, %from, error = io_error_text(error)], "connection refused");
+        log_trouble!(
+            self.count(Trouble::NoRoom), [node = %self.node, %from, error = io_error_text(error)],
+            "connection refused"
+        );
     }
 
     /// Counts a connection that was closed during its handshake, to make room for a newer one
@@ -73,7 +77,8 @@ impl InboundConnections {
     pub fn cut(&mut self, from: SocketAddr, newcomer: SocketAddr) {
         log_trouble!(
             self.count(Trouble::HandshakeCut), [node = %self.node, %from, %newcomer, limit = self.max_strangers],
-            "a connection was cut: too many have not shown their certificate, and it is the oldest that is silent or stale (maxStrangers)"
+            "a connection was cut: too many have not shown their certificate, and it is the oldest that is \
+             silent or stale (maxStrangers)"
         );
     }
 
@@ -88,7 +93,8 @@ impl InboundConnections {
     /// Counts a connection whose handshake has failed, or whose certificate has no valid name. Such a peer
     /// tries again and again, so the same error from the same address is logged once.
     ///
-    /// Do not call this for a connection that ends before its TLS hello, without a TLS error: load balancers check a port in that way.
+    /// Do not call this for a connection that ends before its TLS hello, without a TLS error: load balancers
+    /// check a port in that way.
     pub fn refused(&mut self, from: IpAddr, why: String) {
         let is_repeated =
             self.last_refused.as_ref().is_some_and(|(last, text)| *last == from && *text == why);

@@ -78,8 +78,8 @@ impl Loopback {
         let (_, address) =
             self.listens.as_ref().filter(|_| self.has_peers_elsewhere.load(Ordering::Relaxed))?;
         Some(format!(
-            "this node listens on {address}, a loopback address, so its peers on other machines cannot connect to it: have it \
-             listen on an address of its network, or on 0.0.0.0"
+            "this node listens on {address}, a loopback address, so its peers on other machines cannot \
+             connect to it: have it listen on an address of its network, or on 0.0.0.0"
         ))
     }
 }

@@ -103,8 +103,8 @@ impl Renewal {
             .or(self.secret_file.as_ref().map(|_| SECRET_INTERVAL))
     }
 
-    /// Uses other certificates from now on, and returns the TLS settings for new connections. If the certificates are
-    /// invalid, nothing changes.
+    /// Uses other certificates from now on, and returns the TLS settings for new connections. If the
+    /// certificates are invalid, nothing changes.
     ///
     /// # Errors
     /// [`ConfigError::BadTls`], which names the invalid part and the remedy.
@@ -115,24 +115,24 @@ impl Renewal {
         Ok(policy)
     }
 
-    /// Reads the certificate files. If their content is not in use yet, uses it and returns the TLS settings for new
-    /// connections; otherwise returns `None`. May block.
+    /// Reads the certificate files. If their content is not in use yet, uses it and returns the TLS settings
+    /// for new connections; otherwise returns `None`. May block.
     ///
     /// # Errors
     /// - [`RenewalError::NoFiles`]: the node has no certificate files.
-    /// - [`RenewalError::Bad`]: the files are invalid, perhaps because only some of them have been replaced yet. The
-    ///   old certificates stay in use.
+    /// - [`RenewalError::Bad`]: the files are invalid, perhaps because only some of them have been replaced
+    ///   yet. The old certificates stay in use.
     pub fn reload(&mut self) -> Result<Option<Policy>, RenewalError> {
         let hash_in_use = self.hash_in_use;
         self.load_files_if_changed(hash_in_use)
     }
 
-    /// Checks the certificate files, as [`reload`](Renewal::reload) does, but for periodic calls: uses their content
-    /// only if it has changed since the last time. May block.
+    /// Checks the certificate files, as [`reload`](Renewal::reload) does, but for periodic calls: uses their
+    /// content only if it has changed since the last time. May block.
     ///
     /// # Errors
-    /// As [`reload`](Renewal::reload), but only if two checks in a row have the same error, because files are replaced
-    /// one after the other. The same error is returned once.
+    /// As [`reload`](Renewal::reload), but only if two checks in a row have the same error, because files are
+    /// replaced one after the other. The same error is returned once.
     pub fn look(&mut self) -> Result<Option<Policy>, RenewalError> {
         let found = self.load_files_if_changed(self.found);
         let Err(error) = &found else { return found };
@@ -144,7 +144,8 @@ impl Renewal {
         if matches!(self.last_error, Some((_, 2))) { found } else { Ok(None) }
     }
 
-    /// Describes why a restart would fail: the files cannot be used, from the second failed check to the next good one.
+    /// Describes why a restart would fail: the files cannot be used, from the second failed check to the next
+    /// good one.
     pub(crate) fn problem(&self) -> Option<String> {
         let (error, _) = self.last_error.as_ref().filter(|(_, times)| *times >= 2)?;
         Some(format!("{error}, but a restart would fail"))
@@ -210,7 +211,8 @@ fn hash(tls: &Tls) -> u128 {
     hash.digest128()
 }
 
-/// Describes the certificates that have expired while they are in use: the own chain, those of connected nodes, and the own CA.
+/// Describes the certificates that have expired while they are in use: the own chain, those of connected
+/// nodes, and the own CA.
 pub(crate) fn expired(certificates: &Certificates) -> Option<String> {
     let own = describe_expiry(&certificates.own.name, &certificates.own)
         .map(|what| format!("{what}, so new connections and a restart would fail: renew it"));
@@ -230,8 +232,9 @@ pub struct ExpiryWarnings {
 }
 
 impl ExpiryWarnings {
-    /// Returns the warnings that are due ([`Event::CertExpires`]): for each certificate one when less than 30 days, 7
-    /// days and 1 day are left, and one when it has expired. `clients` are the connected remote clients.
+    /// Returns the warnings that are due ([`Event::CertExpires`]): for each certificate one when less than 30
+    /// days, 7 days and 1 day are left, and one when it has expired. `clients` are the connected remote
+    /// clients.
     pub fn due(&mut self, certificates: &Certificates, clients: &[CertificateStatus]) -> Vec<Event> {
         let nodes = [&certificates.own].into_iter().chain(&certificates.peers).map(|one| ("", one));
         let cas = certificates.ca.iter().map(|one| ("CA ", one));
@@ -293,8 +296,8 @@ impl fmt::Display for RenewalError {
             }
             RenewalError::Bad(error) => write!(f, "{error}; the former certificates stay in force"),
             RenewalError::NoFiles => f.write_str(
-                "this node was given its certificates as text, and has no files to look at: give it others by \
-                 `reload_tls`, or start it with `tlsFiles`",
+                "this node was given its certificates as text, and has no files to look at: give it others \
+                 by `reload_tls`, or start it with `tlsFiles`",
             ),
             RenewalError::Ended(error) => error.fmt(f),
         }

@@ -24,9 +24,9 @@ pub(crate) fn with_repeated_names(nodes: &[Address]) -> Vec<Address> {
 
 /// Chooses the next address of a dial.
 ///
-/// A peer is one process, so a node keeps the order of the resolver. The name that a client dials may list many replicas, and one
-/// that accepts a connection may not serve. So a client takes the address that it has not tried for the longest time, and a random
-/// one of those that it has never tried.
+/// A peer is one process, so a node keeps the order of the resolver. The name that a client dials may list
+/// many replicas, and one that accepts a connection may not serve. So a client takes the address that it has
+/// not tried for the longest time, and a random one of those that it has never tried.
 #[derive(Debug)]
 pub(super) struct Rotation {
     is_client: bool,
@@ -42,8 +42,8 @@ impl Rotation {
         Rotation { is_client, tried: HashMap::new(), attempts: 0, random: RandomState::new() }
     }
 
-    /// Takes the next address, and returns it with its share of the time that is `left`, so that an address without an answer leaves
-    /// time for the others. Returns `None` if the dial has failed.
+    /// Takes the next address, and returns it with its share of the time that is `left`, so that an address
+    /// without an answer leaves time for the others. Returns `None` if the dial has failed.
     pub(super) fn next(
         &mut self,
         untried: &mut VecDeque<SocketAddr>,

@@ -1,7 +1,11 @@
 //! Certificates that are derived from a shared secret.
 //!
-//! HKDF-SHA256 of a secret is the Ed25519 key of a CA, so all who have the secret have the same CA. Each process issues itself a
-//! certificate with a new P-256 key. Neither expires: the secret could issue others at any time.
+//! HKDF-SHA256 of a secret is the Ed25519 key of a CA, so all who have the secret have the same CA. Each
+//! process issues itself a certificate with a new P-256 key. Neither expires: the secret could issue others
+//! at any time.
+//!
+//! The name of the cluster is no part of the derivation. Clients would need it, and a wrong name would become
+//! a TLS error.
 
 use std::fmt;
 use std::path::Path;
@@ -135,7 +139,8 @@ fn split_glued(mut word: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Refuses what a person has made up. Any client that can connect sees a certificate, and can test guesses against it.
+/// Refuses what a person has made up. Any client that can connect sees a certificate, and can test guesses
+/// against it.
 fn decode(word: &str) -> Result<[u8; DIGITS / 2], &'static str> {
     let digits: Option<Vec<u8>> = word.chars().map(|digit| u8::try_from(digit.to_digit(16)?).ok()).collect();
     let digits =

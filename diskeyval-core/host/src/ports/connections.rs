@@ -1,20 +1,24 @@
-//! The accepted connections of a port that serves each of them on a thread of its own. Their number is limited, and an idle
-//! connection is closed to make room for a new one.
+//! The accepted connections of a port that serves each of them on a thread of its own. Their number is
+//! limited, and an idle connection is closed to make room for a new one.
+//!
+//! A displaced connection carries out nothing more. Its refusal is thus true for every command without an
+//! answer, and `ctl` can repeat even `add`.
 
 use std::io::{self, Read};
 use std::net::{Shutdown, TcpStream};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
-use std::thread;
 use std::time::Duration;
 
 use crate::error::io_error_text;
 use crate::net::file_limit::{ConnectionKind, check_file_limit};
 use crate::sync::lock;
+use crate::threads::spawn_thread;
 
 /// A stream that another thread can shut down.
 pub(crate) trait Stream {
-    /// What has to be shut down to end a read that waits. The writing side is left open if possible, for a refusal.
+    /// What has to be shut down to end a read that waits. The writing side is left open if possible, for a
+    /// refusal.
     const ENDS_A_READ: Shutdown;
 
     fn shut_down(&self, how: Shutdown) -> io::Result<()>;
@@ -47,7 +51,8 @@ impl Stream for std::os::unix::net::UnixStream {
     }
 }
 
-/// The largest number of connections that hold a lock, or wait for one or for updates. These connections do not count against the limit of the port.
+/// The largest number of connections that hold a lock, or wait for one or for updates. These connections do
+/// not count against the limit of the port.
 const MAX_WAITING: usize = 1000;
 
 /// The open connections of a port.
@@ -76,7 +81,8 @@ struct Slot<S> {
 const IDLE: u8 = 0;
 /// A request of the client is being answered.
 const BUSY: u8 = 1;
-/// Another connection has got the place. Only an idle connection is displaced, and it never becomes busy again.
+/// Another connection has got the place. Only an idle connection is displaced, and it never becomes busy
+/// again.
 const DISPLACED: u8 = 2;
 
 impl<S> Slot<S> {
@@ -112,9 +118,7 @@ impl<S: Stream> Connections<S> {
             return Err(error);
         }
         match self.add(stream) {
-            Ok(connection) => {
-                thread::Builder::new().name(thread.into()).spawn(move || answer(&connection)).map(drop)
-            }
+            Ok(connection) => spawn_thread(thread, move || answer(&connection)).map(drop),
             Err(stream) => {
                 refuse(&stream, &format!("{} requests are being answered already", self.max));
                 Ok(())
@@ -122,8 +126,8 @@ impl<S: Stream> Connections<S> {
         }
     }
 
-    /// Adds a connection. It is removed when the returned value is dropped. If there are too many, the oldest one without a
-    /// request is closed. If each has one, the new connection is returned as the error.
+    /// Adds a connection. It is removed when the returned value is dropped. If there are too many, the oldest
+    /// one without a request is closed. If each has one, the new connection is returned as the error.
     fn add(self: &Arc<Connections<S>>, stream: S) -> Result<Connection<S>, S> {
         let mut open = self.lock();
         if open.slots.len() >= self.max
@@ -187,7 +191,8 @@ impl<S: Stream> Connection<S> {
         self.connections.lock().is_closed
     }
 
-    /// Stops counting this connection against the limit, since it is going to wait. Returns `false` if too many do.
+    /// Stops counting this connection against the limit, since it is going to wait. Returns `false` if too
+    /// many do.
     pub(crate) fn set_waiting(&self) -> bool {
         let mut open = self.connections.lock();
         let Some(place) = open.slots.iter().position(|slot| Arc::ptr_eq(slot, &self.slot)) else {
@@ -202,7 +207,8 @@ impl<S: Stream> Connection<S> {
     }
 }
 
-/// Reads the next request. Until there is one, this connection may be displaced. Then the read fails, whatever has arrived.
+/// Reads the next request. Until there is one, this connection may be displaced. Then the read fails,
+/// whatever has arrived.
 impl<S: Stream> Read for &Connection<S>
 where
     for<'s> &'s S: Read,

@@ -11,7 +11,6 @@ use std::io::Write;
 use std::net::Shutdown;
 use std::path::Path;
 use std::sync::Arc;
-use std::thread;
 use std::time::Duration;
 
 use diskeyval_proto::{Config, NodeId};
@@ -23,6 +22,7 @@ use crate::log::{self, info};
 use crate::net::inbound::AcceptErrors;
 use crate::ports::CONTROL_SOCKET;
 use crate::ports::connections::{Connection, Connections};
+use crate::threads::spawn_thread;
 use caller::Caller;
 pub use socket::{ControlStream, connect};
 use socket::{Listener, Socket};
@@ -45,9 +45,9 @@ pub struct Control {
 }
 
 impl Control {
-    /// Listens at the configured path, if there is one. Otherwise a node with discovery, or one that runs alone, listens in its
-    /// directory if that is possible. Only the user of this process can connect. Open the directory of the node before: a socket
-    /// without a listener is replaced.
+    /// Listens at the configured path, if there is one. Otherwise a node with discovery, or one that runs
+    /// alone, listens in its directory if that is possible. Only the user of this process can connect. Open
+    /// the directory of the node before: a socket without a listener is replaced.
     ///
     /// # Errors
     /// [`StartError::Control`].
@@ -57,7 +57,8 @@ impl Control {
             (None, Some(kept)) if config.discovery.is_some() || config.alone => {
                 // Some file systems have no sockets, and some systems only short paths for them.
                 let note = |error: &StartError| {
-                    info!(target: log::START, node = %config.node_id, "`diskeyval ctl` cannot reach this node: {error}");
+                    info!(target: log::START, node = %config.node_id, "`diskeyval ctl` cannot reach this \
+                        node: {error}");
                 };
                 Ok(Control::bind_at(&Path::new(&kept.dir).join(CONTROL_SOCKET), config)
                     .inspect_err(note)
@@ -106,7 +107,8 @@ impl Control {
                         .admit(connection.stream())
                         .and_then(|()| Caller::new(connection, longest).serve(&*node));
                     if connection.is_displaced() {
-                        // This thread no longer counts against the limit, so a caller that does not read must not keep it.
+                        // This thread no longer counts against the limit, so a caller that does not read must
+                        // not keep it.
                         let _ = connection.stream().set_write_timeout(Some(CLOSE_TIMEOUT));
                         refuse(
                             connection.stream(),
@@ -124,7 +126,7 @@ impl Control {
                 }
             }
         };
-        thread::Builder::new().name(self.name.clone()).spawn(accept).map(drop).map_err(failed)
+        spawn_thread(&self.name, accept).map(drop).map_err(failed)
     }
 
     /// Closes the socket, and waits for a short time until the commands in progress are answered. Call this
@@ -151,7 +153,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The largest number of connections. Each may have a command of the largest size in memory.
 const MAX_CONNECTIONS: usize = 16;
 
-/// The end of the refusal after which a node closes a connection. No command without an answer has had an effect then.
+/// The end of the refusal after which a node closes a connection. No command without an answer has had an
+/// effect then.
 pub const TRY_AGAIN: &str = ": try again later\n";
 
 fn refuse(mut stream: &ControlStream, why: &str) {

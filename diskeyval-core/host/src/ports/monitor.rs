@@ -1,7 +1,7 @@
 //! The monitor of a node: metrics, health checks and a page for people over HTTP.
 //!
-//! It only shows the state of the node, and everybody who can connect can read it. It runs on threads of its own, one
-//! for each connection, so that a slow client delays nobody.
+//! It only shows the state of the node, and everybody who can connect can read it. It runs on threads of its
+//! own, one for each connection, so that a slow client delays nobody.
 
 mod answers;
 mod http;
@@ -24,6 +24,7 @@ use crate::net::inbound::AcceptErrors;
 use crate::net::sockets::{listen, resolve};
 use crate::ports::connections::{Connection, Connections};
 use crate::sync::lock;
+use crate::threads::spawn_thread;
 #[cfg(feature = "inspect")]
 pub(crate) use answers::ready;
 use answers::{Blocking, respond};
@@ -116,14 +117,14 @@ impl Monitor {
             let accept_errors = AcceptErrors::of("monitoring", self.node.clone());
             let accept =
                 move || accept(&listener, &name, io_timeout, &is_closed, accept_errors, &Arc::new(node));
-            let thread = thread::Builder::new().name(self.name.clone()).spawn(accept);
+            let thread = spawn_thread(&self.name, accept);
             *state = State::Serving(thread.map_err(|source| StartError::io("serve the monitor", source))?);
         }
         Ok(())
     }
 
-    /// Closes the port, and returns when it is free. Connections end on their own, at the latest with their time
-    /// limits.
+    /// Closes the port, and returns when it is free. Connections end on their own, at the latest with their
+    /// time limits.
     pub fn close(&self) {
         if let Some(thread) = self.stop() {
             // It does not panic, and there would be nothing to do about it.
@@ -213,8 +214,8 @@ fn answer<N: Observe>(
     };
     let sent = answer.send(&mut DeadlineStream::new(stream, io_timeout), is_head);
     if sent.and_then(|()| stream.shutdown(Shutdown::Write)).is_ok() {
-        // Closing a connection with unread data would discard the answer on its way. The client may still send a
-        // request that was refused.
+        // Closing a connection with unread data would discard the answer on its way. The client may still
+        // send a request that was refused.
         let _ = io::copy(&mut DeadlineStream::new(stream, LINGER).take(64 << 10), &mut io::sink());
     }
 }

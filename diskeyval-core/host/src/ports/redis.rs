@@ -1,4 +1,5 @@
-//! The port for Redis clients. `diskeyval-redis` carries out the requests; this module has the sockets and the thread.
+//! The port for Redis clients. `diskeyval-redis` carries out the requests; this module has the sockets and
+//! the thread.
 
 mod credentials;
 mod files;
@@ -27,6 +28,7 @@ use crate::net::inbound::AcceptErrors;
 use crate::net::renewal::Renewal;
 use crate::net::sockets::{listen, resolve};
 use crate::sync::lock;
+use crate::threads::spawn_thread;
 #[cfg(feature = "inspect")]
 pub use diskeyval_redis::LocalRedis;
 use files::RedisFiles;
@@ -37,7 +39,7 @@ pub use wait::PortWait;
 use wakeup::Wakeup;
 
 /// The port for Redis clients. Dropping it closes the port and all connections.
-pub struct RedisPort {
+pub(crate) struct RedisPort {
     local_addr: SocketAddr,
     sentinel_addr: Option<SocketAddr>,
     name: String,
@@ -74,9 +76,9 @@ impl RedisPort {
     /// Listens at the configured address, if there is one. May block while a host name is resolved.
     ///
     /// # Errors
-    /// [`StartError::Bind`], and [`ConfigError::OpenRedis`](diskeyval_proto::ConfigError::OpenRedis) if other machines could
-    /// connect without a password.
-    pub fn bind(config: &Config) -> Result<Option<RedisPort>, StartError> {
+    /// [`StartError::Bind`], and [`ConfigError::OpenRedis`](diskeyval_proto::ConfigError::OpenRedis) if other
+    /// machines could connect without a password.
+    pub(crate) fn bind(config: &Config) -> Result<Option<RedisPort>, StartError> {
         let Some(redis) = &config.redis else { return Ok(None) };
         let (bound, local_addr) = bind(redis, &redis.listen)?;
         let (sentinel, sentinel_addr) =
@@ -117,21 +119,22 @@ impl RedisPort {
     }
 
     /// Returns the address of the sentinel port, with the real port, if there is one.
-    pub fn sentinel_addr(&self) -> Option<SocketAddr> {
+    pub(crate) fn sentinel_addr(&self) -> Option<SocketAddr> {
         self.sentinel_addr
     }
 
     /// Returns the address on which it listens, with the real port.
-    pub fn local_addr(&self) -> SocketAddr {
+    pub(crate) fn local_addr(&self) -> SocketAddr {
         self.local_addr
     }
 
     /// Lets the port read its passwords and certificates again whenever this node reads its own.
-    pub fn reload_with(&self, node: &Handle) {
+    pub(crate) fn reload_with(&self, node: &Handle) {
         node.shared().inbox.redis_files.get_or_init(|| self.files.clone());
     }
 
-    /// Starts to serve the clients of a node. Between two turns the thread calls `wait`, which polls for the events of the next turn.
+    /// Starts to serve the clients of a node. Between two turns the thread calls `wait`, which polls for the
+    /// events of the next turn.
     ///
     /// # Errors
     /// [`StartError::Io`]: the operating system cannot create a thread.
@@ -145,8 +148,8 @@ impl RedisPort {
         {
             let ((stop, stopped), files) = (channel(), self.files.clone());
             if files.has_files() {
-                let watcher = thread::Builder::new().name(format!("{}-files", self.name));
-                watcher.spawn(move || files.watch(&stopped)).map_err(cannot_serve)?;
+                let name = format!("{}-files", self.name);
+                spawn_thread(&name, move || files.watch(&stopped)).map_err(cannot_serve)?;
             }
             let serve = move || listener::serve(sockets, *server, accept_errors, &node, wait);
             let thread = thread::Builder::new().name(self.name.clone()).stack_size(SCRIPT_STACK);
@@ -156,7 +159,7 @@ impl RedisPort {
     }
 
     /// Closes the port and all connections, and returns when they are closed.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         if let Some(thread) = self.stop() {
             // It does not panic, and there would be nothing to do about it.
             let _ = thread.join();

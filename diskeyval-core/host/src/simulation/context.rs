@@ -93,8 +93,9 @@ impl Context {
         self.system().signals.is_some()
     }
 
-    /// Takes the task by which the library ends the node, if one is due, and returns whether the program has asked for that end.
-    /// With `calls_end`, the process takes a signal itself and calls `end()`, whatever its other tasks are doing.
+    /// Takes the task by which the library ends the node, if one is due, and returns whether the program has
+    /// asked for that end. With `calls_end`, the process takes a signal itself and calls `end()`, whatever
+    /// its other tasks are doing.
     pub fn take_ending(&self, calls_end: bool) -> Option<(impl Future<Output = ()> + use<>, bool)> {
         let (ending, handle) = (self.system().ending.take()?, self.handle.clone());
         let is_asked = matches!(ending, Ending::StopAfterHolders);
@@ -114,7 +115,7 @@ impl Context {
     /// Gives an answer to its task, now or after a delay.
     pub(super) fn deliver(&self, (promise, answer): Answered<Promise>) {
         let delay = self.system().draw_delay();
-        let Some(delay) = delay.filter(|_| promise.is_awaited()) else { return promise.keep(answer) };
+        let Some(delay) = delay.filter(|_| promise.is_awaited()) else { return promise.answer(answer) };
         self.system().delayed.push((self.handle.now() + delay, (promise, answer)));
         // The process has to set its timer.
         self.is_woken.store(true, Ordering::Relaxed);
@@ -132,7 +133,7 @@ impl Context {
         let now = self.handle.now();
         self.timers.wake(now);
         let due: Vec<_> = self.system().delayed.extract_if(.., |(at, _)| *at <= now).collect();
-        due.into_iter().for_each(|(_, (promise, answer))| promise.keep(answer));
+        due.into_iter().for_each(|(_, (promise, answer))| promise.answer(answer));
     }
 
     /// Returns when the first timer ends.
@@ -145,7 +146,8 @@ impl Context {
         self.is_woken.clone()
     }
 
-    /// Returns `true` if a task was woken since the last call, or if there are [new calls](Context::new_calls).
+    /// Returns `true` if a task was woken since the last call, or if there are
+    /// [new calls](Context::new_calls).
     pub fn needs_poll(&self) -> bool {
         let is_new = |message: &InboxMessage<_>| match message {
             InboxMessage::Request { reply, .. } => crate::api::handle::Promise::ticket(reply).is_none(),
@@ -157,8 +159,8 @@ impl Context {
                 | self.handle.shared().inbox.edit(|messages| messages.iter().any(is_new))
     }
 
-    /// Returns the requests in the inbox that have no ticket yet. `admit` decides on each, and may shorten its time limit. Its last
-    /// argument says whether a task waits for the answer.
+    /// Returns the requests in the inbox that have no ticket yet. `admit` decides on each, and may shorten
+    /// its time limit. Its last argument says whether a task waits for the answer.
     pub fn new_calls(&self, mut admit: impl FnMut(&Request, &mut Duration, bool) -> Admission) -> Vec<Call> {
         let (mut calls, mut errors, mut stops_listening) = (Vec::new(), Vec::new(), false);
         let is_refused = |message: &mut InboxMessage<_>| match message {
@@ -187,7 +189,7 @@ impl Context {
         let refused = inbox.edit(|messages| messages.extract_if(.., is_refused).collect::<Vec<_>>());
         for (message, error) in refused.into_iter().zip(errors) {
             if let InboxMessage::Request { reply, .. } = message {
-                reply.keep(Err(error));
+                reply.answer(Err(error));
             }
         }
         // The checkers expect every change after the first that a node has reported.

@@ -1,4 +1,5 @@
-//! Classifies the reasons that arrive as text, from released peers and from adapters. This decides only log levels.
+//! Classifies the reasons that arrive as text, from released peers and from adapters. This decides only log
+//! levels.
 
 use diskeyval_proto::CloseReason;
 
@@ -29,8 +30,8 @@ pub(crate) fn is_mistake(why: &CloseReason, reuses_addresses: bool) -> bool {
     }
 }
 
-/// Returns `true` if an adapter gives this reason for a connection that has ended without a TLS error. A node that stops while it
-/// connects causes that.
+/// Returns `true` if an adapter gives this reason for a connection that has ended without a TLS error. A node
+/// that stops while it connects causes that.
 pub(crate) fn is_interrupted_handshake(why: &str) -> bool {
     why.contains("during the handshake")
 }

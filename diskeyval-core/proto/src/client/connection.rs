@@ -7,10 +7,11 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
+use crate::config::MAX_FRAME;
 use crate::io::Effect;
 use crate::transport::client_wire::ClientMessage;
 use crate::transport::{Frame, FrameDecoder, write_client, write_goodbye, write_ping};
-use crate::types::{Address, CloseReason, ClusterId, ConnId, Instant, MAX_FRAME, Member, NodeId};
+use crate::types::{Address, CloseReason, ClusterId, ConnId, Instant, Member, NodeId};
 
 /// Without a word of the node for this long, it is asked for one; and after the longer time it is given up. First while the
 /// client waits for something, then otherwise.

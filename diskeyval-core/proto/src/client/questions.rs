@@ -6,6 +6,7 @@
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::format;
 use alloc::vec::Vec;
 use core::mem;
 use core::ops::ControlFlow::{self, Break, Continue};
@@ -13,16 +14,18 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use super::OLD_NODE;
 use super::pages::{Nth, Pages};
+use crate::config::Limits;
 use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Connection, NextPage, Page, Scan, View, scan_is_over};
 use crate::mutants::{Mutant, is, mutate};
-use crate::requests::PendingRequests;
+use crate::requests::{PendingRequests, check_bounds, check_part};
 use crate::transport::client_wire::{MOST_LOOKED_UP, MOST_LOOKED_UP_BYTES};
-use crate::transport::{ClientQuestion, ClientReply, Failure, PartOfScan};
+use crate::transport::{ClientMessage, ClientQuestion, ClientReply, Failure, PartOfScan};
 use crate::types::{
-    ClientKey, ClusterId, Error, Instant, KeyRange, Lookup, Lookups, Position, Refusal, Ticket, Update,
-    Versioned, millis,
+    ClientKey, ClusterId, Error, Instant, KeyRange, MAX_OPERATIONS, Position, RangeQuery, Refusal, Ticket,
+    Update, Versioned, millis,
 };
 
 /// The most questions at once.
@@ -67,7 +70,7 @@ struct Question {
 #[derive(Clone, Debug, Hash)]
 enum What {
     Get(Bytes, Read),
-    Keys(Vec<Bytes>, Read),
+    Keys(Vec<Bytes>, Vec<RangeQuery>, Read),
     /// One page.
     Page(Box<Scan>, Read),
     /// The number of keys in a range.
@@ -129,6 +132,22 @@ fn part(scan: &Scan) -> PartOfScan {
 }
 
 impl What {
+    /// Refuses a key or range that no node allows. A node would close the connection at a frame of megabytes, and
+    /// the client would ask again until its timeout.
+    fn check_size(&self) -> Result<(), Refusal> {
+        let limits = Limits::largest();
+        let check_key = |key: &Bytes| check_part("key", key.len(), limits.max_key);
+        let range = match self {
+            What::Get(key, _) => return check_key(key),
+            What::Keys(keys, ..) => return keys.iter().try_for_each(check_key),
+            What::Status => return Ok(()),
+            What::Page(scan, _) => &scan.range,
+            What::Count(pages) | What::View(pages) => &pages.scan.range,
+            What::Watch(watch) | What::Gap(watch, _) => &watch.range,
+        };
+        check_bounds(range.start(), range.end(), &limits)
+    }
+
     /// Returns the question for the node at the other end of a connection, or `None` if the node does not have the page that
     /// follows.
     fn to_ask(&self, connection: Connection) -> Option<ClientQuestion> {
@@ -136,8 +155,12 @@ impl What {
             What::Get(key, read) => {
                 return Some(ClientQuestion::Get { key: key.clone(), read: (*read).into() });
             }
-            What::Keys(keys, read) => {
+            What::Keys(keys, ranges, read) if ranges.is_empty() => {
                 return Some(ClientQuestion::Keys { keys: keys.clone(), read: (*read).into() });
+            }
+            What::Keys(keys, ranges, read) => {
+                let ranges = ranges.iter().map(Into::into).collect();
+                return Some(ClientQuestion::Reads { keys: keys.clone(), ranges, read: (*read).into() });
             }
             What::Status => return Some(ClientQuestion::Status),
             What::Watch(watch) => {
@@ -158,6 +181,7 @@ impl What {
     /// Returns a refusal if this version of the messages lacks the question. Such a node would close the connection.
     fn refusal_in(&self, version: u16) -> Option<Refusal> {
         let since = match self {
+            What::Keys(_, ranges, _) if !ranges.is_empty() => 8,
             What::Get(..)
             | What::Keys(..)
             | What::Page(..)
@@ -167,8 +191,7 @@ impl What {
             | What::Gap(..)
             | What::Status => 7,
         };
-        (version < since)
-            .then(|| Refusal::NotYet { why: "the node of this client runs an older version".into() })
+        (version < since).then(|| Refusal::NotYet { why: OLD_NODE.into() })
     }
 
     /// Returns `true` if a node can answer at once.
@@ -178,10 +201,15 @@ impl What {
 
     /// Returns `true` for a linearizable read and for a lease read.
     fn needs_quorum(&self) -> bool {
+        matches!(self.read(), Some(Read::Linearizable | Read::Lease))
+    }
+
+    /// Returns the consistency that the program has asked for.
+    fn read(&self) -> Option<Read> {
         match self {
-            What::Get(_, read) | What::Keys(_, read) | What::Page(_, read) => *read != Read::Local,
-            What::Count(pages) | What::View(pages) => pages.read != Read::Local,
-            What::Watch(_) | What::Gap(..) | What::Status => false,
+            What::Get(_, read) | What::Keys(_, _, read) | What::Page(_, read) => Some(*read),
+            What::Count(pages) | What::View(pages) => Some(pages.read),
+            What::Watch(_) | What::Gap(..) | What::Status => None,
         }
     }
 
@@ -223,12 +251,12 @@ impl What {
         let view = |page: Page| View::of(page.pairs, Position::new(cluster, page.revision));
         Some(match (self, reply) {
             (What::Get(..), ClientReply::Value(found)) => Break(Answer::Read(Ok(found.map(Versioned::from)))),
-            (What::Keys(asked, _), ClientReply::Keys { revision, keys }) => {
-                let keys = keys.unpack().filter(|keys| keys.len() == asked.len())?;
-                Break(Answer::LookedUp(Ok(Lookups {
-                    revision,
-                    keys: keys.into_iter().map(Lookup::from).collect(),
-                })))
+            (What::Keys(keys, ranges, _), reply) => {
+                let found = reply.lookups()?;
+                if found.keys.len() != keys.len() || found.ranges.len() != ranges.len() {
+                    return None;
+                }
+                Break(Answer::LookedUp(Ok(found)))
             }
             (What::Status, reply) => Break(Answer::Status(Box::new(reply.status()?))),
             (What::Page(scan, _), reply) => {
@@ -272,6 +300,22 @@ impl What {
             _ => false,
         }
     }
+}
+
+/// Returns how many of these keys fit into one question, beside all of the ranges. A range is of no use at another revision.
+fn fitting_keys(keys: &[Bytes], ranges: &[RangeQuery]) -> Result<usize, Refusal> {
+    if ranges.len() > MAX_OPERATIONS {
+        let why = format!("a transaction of a client reads at most {MAX_OPERATIONS} ranges: split it");
+        return Err(Refusal::BadBatch { why });
+    }
+    let mut bytes = ranges.iter().map(RangeQuery::bytes).sum();
+    check_part("list of ranges of a transaction", bytes, MOST_LOOKED_UP_BYTES)?;
+    let fitting = keys.iter().take(MOST_LOOKED_UP).take_while(|key| {
+        bytes += key.len() + 3;
+        bytes <= MOST_LOOKED_UP_BYTES
+    });
+    // Every question has to make progress.
+    Ok(fitting.count().max(usize::from(ranges.is_empty())))
 }
 
 /// Returns the page in a reply, or `None` if there is none.
@@ -345,15 +389,16 @@ impl Questions {
                 What::Watch(Watch { range, after, with_keys, waits })
             }
             Request::Status => What::Status,
-            Request::LookUp(mut keys, read) => {
-                let mut bytes = 0;
-                let fitting = keys.iter().take(MOST_LOOKED_UP).take_while(|key| {
-                    bytes += key.len() + 3;
-                    bytes <= MOST_LOOKED_UP_BYTES
-                });
-                keys.truncate(fitting.count().max(1));
-                What::Keys(keys, read)
-            }
+            Request::LookUp(mut keys, ranges, read) => match fitting_keys(&keys, &ranges) {
+                Ok(count) => {
+                    keys.truncate(count);
+                    What::Keys(keys, ranges, read)
+                }
+                Err(refusal) => {
+                    requests.answer(ticket, Answer::LookedUp(Err(refusal.into())));
+                    return Ok(());
+                }
+            },
             Request::Write(_)
             | Request::Batch(_)
             | Request::Lease { .. }
@@ -377,6 +422,10 @@ impl Questions {
             | Request::Discovered { .. }
             | Request::OwnAddress(_) => return Err(request),
         };
+        if let Err(refusal) = what.check_size() {
+            requests.answer(ticket, what.failed()(refusal.into()));
+            return Ok(());
+        }
         requests.metrics.read_barriers_requested += u64::from(what.needs_quorum());
         self.insert(Question { ticket, deadline, held_since: None, what });
         Ok(())
@@ -412,11 +461,12 @@ impl Questions {
         self.to_send = self.open.keys().copied().collect();
     }
 
-    /// Returns the next question to send, and its time in milliseconds.
+    /// Returns the next question to send, for a client that has `seen` this revision.
     pub(super) fn next_to_send(
         &mut self,
+        seen: u64,
         requests: &mut PendingRequests,
-    ) -> Option<(u64, u64, ClientQuestion)> {
+    ) -> Option<ClientMessage> {
         loop {
             let number = self.pages.release().or_else(|| self.to_send.pop_front())?;
             let Some(question) = self.open.get_mut(&number) else { continue };
@@ -442,7 +492,12 @@ impl Questions {
                     What::Watch(_) => left - (left / 2).min(WAY_BACK),
                     _ => left,
                 };
-                return Some((number, millis(at_node), what));
+                // Only this question names the revision: a wrong one must not slow all later reads.
+                let seen = match question.what.read() {
+                    Some(Read::AtLeast(revision)) => seen.max(revision),
+                    _ => seen,
+                };
+                return Some(ClientMessage::Ask { question: number, within: millis(at_node), seen, what });
             }
             if question.what.begins_again() {
                 self.to_send.push_front(number);

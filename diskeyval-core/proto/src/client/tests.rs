@@ -3,6 +3,7 @@ mod instances;
 mod memory;
 mod nodes;
 mod pages;
+mod ranges;
 
 use alloc::boxed::Box;
 mod writes;
@@ -13,14 +14,14 @@ use alloc::string::{String, ToString};
 use bytes::Bytes;
 
 use super::*;
+use crate::config::{ClientAccess, ClientConfig, Config};
 use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{Origin, Read, Watched};
 use crate::kv::Scan;
 use crate::testkit::{Node, World};
 use crate::types::{
-    Batch, ClientAccess, ClientConfig, Command, Config, DialError, DialId, Error, Expect, KeyRange, NodeId,
-    Op, OpResult, Outcome,
+    Batch, Command, DialError, DialId, Error, Expect, KeyRange, NodeId, Op, OpResult, Outcome,
 };
 
 /// Connections of the client have numbers from here on, at both ends.
@@ -53,6 +54,8 @@ struct Cluster {
     frozen: Option<usize>,
     /// These nodes have another address than at first, once they restart.
     has_moved: [bool; 3],
+    /// These nodes run the release before, once they restart.
+    is_old: [bool; 3],
     /// No node can be dialled.
     is_unreachable: bool,
     /// How long a message takes to the client, and from it.
@@ -96,6 +99,7 @@ impl Cluster {
             cut_off: None,
             frozen: None,
             has_moved: [false; 3],
+            is_old: [false; 3],
             is_unreachable: false,
             delay_to_client: Duration::ZERO,
             delay_to_node: Duration::ZERO,
@@ -119,7 +123,9 @@ impl Cluster {
         }
         config.clients = self.access.clone();
         config.limits = self.limits.clone();
-        let engine = Engine::open(config.validate().expect("it is good"), Seed::from_u64(seed));
+        let mut settings = config.validate().expect("it is good");
+        settings.highest_protocol = self.is_old[node].then_some(6);
+        let engine = Engine::open(settings, Seed::from_u64(seed));
         self.world.nodes[node].engine = Some(engine);
         self.world.nodes[node].inbox.clear();
     }

@@ -1,5 +1,6 @@
-//! Runs a cluster whose replicas find each other by discovery: founds (bootstraps) it, keeps enough voters and learners, and
-//! reports its decisions. A replica resolves the discovery name, and *probes* each address to learn which replica runs there.
+//! Runs a cluster whose replicas find each other by discovery: founds (bootstraps) it, keeps enough voters
+//! and learners, and reports its decisions. A replica resolves the discovery name, and *probes* each address
+//! to learn which replica runs there.
 //!
 //! The rules are in `fleet/`. This part collects their facts, and carries their steps out.
 
@@ -16,6 +17,7 @@ use core::net::IpAddr;
 use core::time::Duration;
 
 use crate::client::Uplink;
+use crate::config::{Discovery, SILENT_GRACE_FACTOR, Settings};
 use crate::engine::observer::Observer;
 use crate::engine::own::Phase;
 use crate::engine::parts::{Belonging, Facts, Parts};
@@ -26,10 +28,7 @@ use crate::fleet::replicas::{Introduction, Pace, Placement};
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallMap;
 use crate::transport::Service;
-use crate::types::{
-    Address, Discovery, Instant, NodeId, SILENT_GRACE_FACTOR, Seat, Settings, StorageKind, is_machine,
-    is_zone,
-};
+use crate::types::{Address, Instant, NodeId, Seat, StorageKind, is_machine, is_zone};
 pub use ending::HANDOVER_LIMIT;
 use members::{Observations, Outlook};
 pub(super) use obstacles::KNEW_A_CLUSTER;
@@ -63,13 +62,15 @@ pub(super) struct Autopilot {
     catch_ups: CatchUps,
     /// The number of this node's disk operations at the last check.
     disk_ops: u64,
-    /// Since when the program is asked to release its locks. That wait is a part of the time for the handover.
+    /// Since when the program is asked to release its locks. That wait is a part of the time for the
+    /// handover.
     pub(super) ending_since: Option<Instant>,
     /// This node has been a voter, or linked to all voters. Until then, a rollout must not go on.
     pub(super) has_settled: bool,
     /// The obstacles that were last reported, so that only new ones cause an event.
     obstacles: Vec<String>,
-    /// Why this node has not stopped yet. Unlike the other obstacles, this one is also reported during a change.
+    /// Why this node has not stopped yet. Unlike the other obstacles, this one is also reported during a
+    /// change.
     handover_obstacle: Option<String>,
 }
 
@@ -167,7 +168,7 @@ impl Autopilot {
         replicas.may_found = own.is_none() && !node.admission.is_reset && !node.settings.joins;
         match (own, &replicas.met) {
             (Some(own), Some((member, other))) if own != *other => {
-                let decision = format!("gives up its founding, since {member} belongs to a cluster");
+                let decision = format!("gives up its bootstrap, since {member} belongs to a cluster");
                 node.raft.drop_bootstrap();
                 node.transport.forget_founding();
                 node.report_decision(decision);
@@ -177,7 +178,7 @@ impl Autopilot {
                     return;
                 };
                 let names: Vec<&str> = voters.iter().map(|seat| seat.id.as_str()).collect();
-                node.report_decision(format!("founds a cluster with the voters {}", names.join(", ")));
+                node.report_decision(format!("bootstraps a cluster with the voters {}", names.join(", ")));
                 node.raft.bootstrap(voters);
                 if let Some(replicas) = node.transport.discovery_mut() {
                     replicas.may_found = false;
@@ -187,7 +188,8 @@ impl Autopilot {
         }
     }
 
-    /// Returns `true` if this replica has only met a cluster through probes, and would not know of it after a restart.
+    /// Returns `true` if this replica has only met a cluster through probes, and would not know of it after a
+    /// restart.
     fn may_forget_cluster(&self, node: Facts<'_>, observer: &Observer) -> bool {
         node.settings.storage == StorageKind::Memory
             && node.raft.log().genesis().is_none()
@@ -281,7 +283,8 @@ impl Autopilot {
         addresses
     }
 
-    /// Exchanges introductions with a newly linked member. Its process may run another release than the last one.
+    /// Exchanges introductions with a newly linked member. Its process may run another release than the last
+    /// one.
     pub(super) fn introduce_self(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
         let Some(introduction) = node.transport.discovery().map(|replicas| replicas.introduction(node.now))
         else {

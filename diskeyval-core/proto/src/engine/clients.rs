@@ -17,6 +17,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use crate::config::{Limits, MAX_FRAME};
 use crate::io::{Answer, Read, Request, Watched};
 use crate::kv::{Machine, Scan, scan_is_over, update_bytes};
 use crate::mutants::mutate;
@@ -27,8 +28,8 @@ use crate::transport::{
 };
 use crate::types::{
     Asker, Begun, Caller, Callers, ClientNumber, ClientWrite, CloseReason, ConnId, Content, Entry, Error,
-    Instant, KeyRange, Latencies, LeaseAction, LeaseId, Limits, Lookups, MAX_FRAME, Measured, Op, OpResult,
-    Operations, Payload, Refusal, Tally, Update, Write,
+    Instant, KeyRange, Latencies, LeaseAction, LeaseId, Measured, Op, OpResult, Operations, Payload,
+    RangeQuery, Refusal, Tally, Update, Write,
 };
 use scans::{KeptScans, NoRoom, ScanStage};
 use sessions::without_lease;
@@ -203,6 +204,23 @@ impl Clients {
         Ok(())
     }
 
+    /// Returns an error if this client may not read these keys and ranges, or not now.
+    fn check_look_up(
+        &self,
+        conn: ConnId,
+        keys: &[Bytes],
+        ranges: &[RangeQuery],
+        server: &Server<'_>,
+    ) -> Result<(), Failure> {
+        if self.key_bytes > server.limits.buffer_bytes / 2 {
+            return Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into()));
+        }
+        for key in keys {
+            server.check_reads(conn, &KeyRange::one(key.clone())).map_err(forbidden)?;
+        }
+        ranges.iter().try_for_each(|query| server.check_reads(conn, &query.range)).map_err(forbidden)
+    }
+
     /// Returns an error if this client may not make this write, or not now.
     fn check_write(
         &self,
@@ -335,22 +353,21 @@ impl Clients {
             ClientQuestion::Get { .. }
             | ClientQuestion::Watch { .. }
             | ClientQuestion::Status
-            | ClientQuestion::Keys { .. } => None,
+            | ClientQuestion::Keys { .. }
+            | ClientQuestion::Reads { .. } => None,
         };
         if let Some(stage) = page {
             self.check_pages(conn, stage)?;
         }
-        let mut key_bytes = 0;
         let request = match content {
             ClientQuestion::Keys { keys, read } => {
-                key_bytes = keys.iter().map(|key| key.len() + 2 * size_of::<Bytes>()).sum();
-                if self.key_bytes > server.limits.buffer_bytes / 2 {
-                    return Err(failure(&Refusal::Overloaded { limit: "bufferBytes" }.into()));
-                }
-                for key in &keys {
-                    server.check_reads(conn, &KeyRange::one(key.clone())).map_err(forbidden)?;
-                }
-                Request::LookUp(keys, server.read_mode(read.into(), seen))
+                self.check_look_up(conn, &keys, &[], server)?;
+                Request::LookUp(keys, Vec::new(), server.read_mode(read.into(), seen))
+            }
+            ClientQuestion::Reads { keys, ranges, read } => {
+                let ranges: Vec<RangeQuery> = ranges.into_iter().map(RangeQuery::from).collect();
+                self.check_look_up(conn, &keys, &ranges, server)?;
+                Request::LookUp(keys, ranges, server.read_mode(read.into(), seen))
             }
             ClientQuestion::Get { key, read } => {
                 let read = server.read_mode(read.into(), seen);
@@ -374,6 +391,13 @@ impl Clients {
                 Request::Watch { range, after: after.into(), with_keys: false }
             }
             ClientQuestion::Status => Request::Status,
+        };
+        let key_bytes = match &request {
+            Request::LookUp(keys, ranges, _) => {
+                let of_keys = keys.iter().map(|key| key.len() + 2 * size_of::<Bytes>());
+                of_keys.chain(ranges.iter().map(RangeQuery::bytes)).sum()
+            }
+            _ => 0,
         };
         let asked = Asked::Answer { question, page, begun: request.begin(server.now), is_watch, key_bytes };
         Ok((self.add_pending(conn, asked), request))
@@ -405,7 +429,7 @@ impl Clients {
                 let value = result.as_mut().ok().and_then(|result| result.value.take());
                 if let Err(error) = &result
                     && let Some(why) = rejection(error)
-                    && server.transport.clients.is_observer(conn)
+                    && (server.transport.clients.is_observer(conn) || matches!(why, Rejection::NotYet(_)))
                 {
                     server.transport.clients.answer(conn, ClientMessage::Rejected { seq, attempt, why });
                     return;
@@ -473,13 +497,7 @@ impl Clients {
                 },
                 Watched::Gap { view } => ClientReply::Gap(view.position().into()),
             },
-            Answer::LookedUp(found) => {
-                let Lookups { revision, keys } = found.map_err(|error| failure(&error))?;
-                ClientReply::Keys {
-                    revision,
-                    keys: Packed::of(&keys.into_iter().map(Into::into).collect::<Vec<_>>()),
-                }
-            }
+            Answer::LookedUp(found) => ClientReply::of_lookups(found.map_err(|error| failure(&error))?),
             Answer::Status(mut status) => {
                 if server.transport.clients.is_observer(conn) {
                     status.activity.handovers.clear();
@@ -533,7 +551,7 @@ fn unread_answers() -> Failure {
     Failure::Unable("the client has not read earlier answers".into())
 }
 
-/// Returns the refusals that programs tell apart, for an observer.
+/// Returns the refusals that programs tell apart.
 fn rejection(error: &Error) -> Option<Rejection> {
     let Error::Refused(refusal) = error else { return None };
     Some(match refusal {

@@ -1,16 +1,20 @@
-//! Observers: replicas for which the cluster has no free slot. A membership has at most seven learners, and a service may have
-//! many more replicas.
+//! Observers: replicas for which the cluster has no free slot. A membership has at most seven learners, and a
+//! service may have many more replicas.
 //!
-//! An observer is a learner outside the configuration. It connects to one member, as a client does. That member sends it the
-//! *feed*: the committed entries, which the observer stores and applies like every node. No vote or commit rests on it.
+//! An observer is a learner outside the configuration. It connects to one member, as a client does. That
+//! member sends it the *feed*: the committed entries, which the observer stores and applies like every node.
+//! No vote or commit rests on it.
 //!
-//! 1. If all learner slots are taken, a replica that no leader contacts asks a member for the feed. The feed ends when the
-//!    replica is a member and has a leader.
-//! 2. Once its log says that it is no member, its requests go through that member, in a client session. They go to the
-//!    leader again when the feed ends (`requests/observers.rs`).
-//! 3. A replica that is no member has promised nothing. So it resets by itself if its files are damaged, or if its cluster is gone
-//!    and the discovery name leads to a recovered or restored one. It does not reset for a newly founded cluster, since it may
-//!    have the last copy of the data.
+//! 1. If all learner slots are taken, a replica that no leader contacts asks a member for the feed. The feed
+//!    ends when the replica is a member and has a leader.
+//! 2. Once its log says that it is no member, its requests go through that member, in a client session. They
+//!    go to the leader again when the feed ends (`requests/observers.rs`).
+//! 3. A replica that is no member has promised nothing. So it resets by itself if its files are damaged, or
+//!    if its cluster is gone and the discovery name leads to a recovered or restored one. It does not reset
+//!    for a newly founded cluster, since it may have the last copy of the data.
+//!
+//! An observer applies an entry without waiting for its own disk. A majority has stored that entry, and a
+//! further fsync would slow each write.
 
 mod backlog;
 mod feeds;
@@ -29,8 +33,8 @@ use crate::io::{Input, Origin};
 use crate::kv::Snapshot;
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
-    Address, CloseReason, ClusterId, ConnId, Deadline, Instant, MAX_LEARNERS, NodeId, Seat, Status, Term,
-    Timer, is_successor,
+    Address, CloseReason, ClusterId, ConnId, Deadline, Instant, Level, MAX_LEARNERS, NodeId, Seat, Status,
+    Term, Timer, is_successor,
 };
 pub(super) use feeds::Feeds;
 use subscription::{Mode, NodeParts, Subscription};
@@ -74,7 +78,8 @@ impl Observer {
         self.active.is_some()
     }
 
-    /// Returns the leader and its term as the member of an observer knows them, once the log has caught up with that member.
+    /// Returns the leader and its term as the member of an observer knows them, once the log has caught up
+    /// with that member.
     #[inline]
     pub(super) fn observed_leader(&self, node: Facts<'_>) -> Option<(Option<&NodeId>, Term)> {
         self.uplink()?;
@@ -134,7 +139,8 @@ impl Observer {
         let mut uplink = Uplink::new(Vec::new(), first_dial, SESSION_TTL, node.transport.fork_prng())
             .of_observer(node.settings.election_timeout);
         uplink.wake(node.now);
-        let feed = Subscription::new(cluster, uplink, mode);
+        let feed =
+            Subscription::new(cluster, uplink, mode, Level::of_protocol(node.transport.highest_version()));
         self.active = Some(Box::new(Observing {
             feed,
             unknown_writes_before: None,
@@ -415,7 +421,8 @@ impl Observer {
             return None;
         }
         let why = if node.raft.store().is_full() || node.snapshots.lacks_room() {
-            "the disk of this replica is full, unless its log says that too many files are open: make room, and it goes on by itself"
+            "the disk of this replica is full, unless its log says that too many files are open: make room, \
+             and it goes on by itself"
         } else {
             "this replica waits for its disk to store what it has received"
         };

@@ -5,7 +5,8 @@ mod phase;
 use alloc::string::ToString;
 use core::time::Duration;
 
-use crate::types::{Description, Incarnation, Index, Limits, NodeId, ProgramVersion, Settings, StorageKind};
+use crate::config::{Limits, Settings};
+use crate::types::{Description, Incarnation, Index, NodeId, ProgramVersion, StorageKind};
 pub(super) use phase::{Ending, Phase};
 
 /// The identity of this node.
@@ -75,12 +76,14 @@ pub(super) struct Admission {
 }
 
 impl Admission {
-    /// Returns `true` if this node is admitted, and no member has reported a removal that it has yet to apply.
+    /// Returns `true` if this node is admitted, and no member has reported a removal that it has yet to
+    /// apply.
     pub(super) fn is_member(&self, applied: Index) -> bool {
         self.admitted && self.removed_by.is_none_or(|by| by <= applied)
     }
 
-    /// Records that the membership at `applied` includes this node. Returns `true` if the node was not a member before.
+    /// Records that the membership at `applied` includes this node. Returns `true` if the node was not a
+    /// member before.
     pub(super) fn admit(&mut self, applied: Index) -> bool {
         // A node that was away may have missed both its removal and the entry that added it again.
         let is_added_again = self.removed_by.is_some_and(|by| by <= applied);

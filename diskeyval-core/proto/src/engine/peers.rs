@@ -1,6 +1,8 @@
 //! What members report to each other and measure of each other, besides consensus.
 
 pub(super) mod announced;
+pub(super) mod distances;
+pub(super) mod far_updates;
 pub(super) mod peer_facts;
 pub(super) mod rosters;
 pub(super) mod slow_leaders;

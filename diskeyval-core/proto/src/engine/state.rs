@@ -11,12 +11,13 @@ use alloc::boxed::Box;
 use core::num::NonZeroU32;
 use core::time::Duration;
 
+use crate::config::Limits;
 use crate::io::{Answer, Watched};
 use crate::kv::{Applied, Journal, JournalScope, Machine, View};
 use crate::raft::Raft;
 use crate::requests::{PendingRequests, PendingWatch, Wanted, Watches};
 use crate::transport::Transport;
-use crate::types::{Asker, Content, Index, Instant, Limits, Payload, Refusal, Write};
+use crate::types::{Asker, Content, Index, Instant, Payload, Refusal, Write};
 use memory::Memory;
 use quota::Quota;
 use ticks::ExpiryClock;

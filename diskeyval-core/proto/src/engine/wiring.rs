@@ -7,6 +7,7 @@
 //! | `committed` | applying committed entries |
 //! | `deliveries` | events of the transport |
 //! | `disk_operations` | the exchange of disk operations with the driver |
+//! | `free_locks` | whether a new key is alone in the queue of its lock |
 //! | `init` | the operator's permission to start a cluster |
 //! | `inspect` | access for the simulator |
 //! | `lifecycle` | start, stop and halt |
@@ -25,6 +26,7 @@ mod client_admission;
 pub(super) mod committed;
 mod deliveries;
 mod disk_operations;
+mod free_locks;
 pub(super) mod init;
 #[cfg(any(test, feature = "inspect"))]
 mod inspect;

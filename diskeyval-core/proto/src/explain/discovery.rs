@@ -42,7 +42,8 @@ pub(super) fn obstacles(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Reports too few voters, and a majority of them in one zone or on one machine. During a change, the new voters count.
+/// Reports too few voters, and a majority of them in one zone or on one machine. During a change, the new
+/// voters count.
 pub(super) fn voters(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     let voters: Vec<&NodeId> = scene
         .members
@@ -64,7 +65,8 @@ pub(super) fn voters(scene: &Scene<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Returns the place that has a majority of the voters, and these voters, if the members are in two places or more.
+/// Returns the place that has a majority of the voters, and these voters, if the members are in two places or
+/// more.
 fn place_of_majority(
     scene: &Scene<'_>,
     voters: &[&NodeId],

@@ -104,8 +104,8 @@ pub enum Finding {
         /// The members that it does not reach, each with the reason.
         absent: Vec<(NodeId, String)>,
     },
-    /// Fewer members are up than a majority. While the voters change, the old and the new ones each need a majority. Source:
-    /// `standing`, `incarnation`, `members`.
+    /// Fewer members are up than a majority. While the voters change, the old and the new ones each need a
+    /// majority. Source: `standing`, `incarnation`, `members`.
     #[doc(alias = "quorum")]
     NoMajority {
         /// Number of members that are up.
@@ -251,9 +251,9 @@ pub enum Finding {
         /// Last index in its log.
         last: Index,
     },
-    /// A candidate or leader waits an election timeout or longer for a majority to store its request or its entries. The disks of
-    /// these voters are slow, or the network is. A node reports its own slow disk as [`Trouble`](Finding::Trouble). Source:
-    /// measurements of the node, which are in no public field.
+    /// A candidate or leader waits an election timeout or longer for a majority to store its request or its
+    /// entries. The disks of these voters are slow, or the network is. A node reports its own slow disk as
+    /// [`Trouble`](Finding::Trouble). Source: measurements of the node, which are in no public field.
     #[doc(alias = "slow disk")]
     #[non_exhaustive]
     SlowVoters {
@@ -266,8 +266,8 @@ pub enum Finding {
         /// The election timeout of the node.
         election_timeout: Duration,
     },
-    /// The keys take 80 % of the quota or more. Below 95 % this is a warning, which follows [`Fine`](Finding::Fine). Source:
-    /// `state_bytes`, and `quota_bytes` of `members`.
+    /// The keys take 80 % of the quota or more. Below 95 % this is a warning, which follows
+    /// [`Fine`](Finding::Fine). Source: `state_bytes`, and `quota_bytes` of `members`.
     #[doc(alias = "out of memory")]
     #[non_exhaustive]
     NearQuota {
@@ -278,7 +278,8 @@ pub enum Finding {
         /// The quota in bytes.
         quota: usize,
     },
-    /// A replica of another cluster answers under the name of this one. Source: `other_cluster` of `discovery`.
+    /// A replica of another cluster answers under the name of this one. Source: `other_cluster` of
+    /// `discovery`.
     #[doc(alias = "split brain")]
     #[non_exhaustive]
     OtherCluster {
@@ -287,7 +288,8 @@ pub enum Finding {
         /// Where it answers, and what to do.
         why: String,
     },
-    /// A cluster with discovery has fewer voters than it shall have. Source: `members`, `voters` of `discovery`.
+    /// A cluster with discovery has fewer voters than it shall have. Source: `members`, `voters` of
+    /// `discovery`.
     #[non_exhaustive]
     TooFewVoters {
         /// Number of voters.
@@ -295,8 +297,8 @@ pub enum Finding {
         /// Number of voters that the cluster shall have.
         wanted: usize,
     },
-    /// The members are in several zones, and one zone has a majority of the voters: its loss stops the cluster. Source: `zone` of
-    /// `members`.
+    /// The members are in several zones, and one zone has a majority of the voters: its loss stops the
+    /// cluster. Source: `zone` of `members`.
     #[non_exhaustive]
     MajorityInZone {
         /// The zone.
@@ -306,8 +308,8 @@ pub enum Finding {
         /// Number of all voters.
         voters: usize,
     },
-    /// The members are on several machines, and one machine has a majority of the voters: its loss stops the cluster. Source: `machine`
-    /// of `members`.
+    /// The members are on several machines, and one machine has a majority of the voters: its loss stops the
+    /// cluster. Source: `machine` of `members`.
     #[non_exhaustive]
     MajorityOnMachine {
         /// The machine.
@@ -317,8 +319,8 @@ pub enum Finding {
         /// Number of all voters.
         voters: usize,
     },
-    /// Something else keeps a node with discovery from finding replicas, or from repairing the cluster. Source: `obstacles` of
-    /// `discovery`.
+    /// Something else keeps a node with discovery from finding replicas, or from repairing the cluster.
+    /// Source: `obstacles` of `discovery`.
     #[non_exhaustive]
     DiscoveryObstacle {
         /// The node.

@@ -1,6 +1,7 @@
 //! The one list of what an operator should look into, from the status of one node.
 //!
-//! `health`, `status`, the status page, the gauge `problems` and the log all show this list, and add nothing to it.
+//! `health`, `status`, the status page, the gauge `problems` and the log all show this list, and add nothing
+//! to it.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -20,7 +21,8 @@ use crate::types::{
 pub struct Problem {
     /// Its kind.
     pub kind: ProblemKind,
-    /// What distinguishes it from others of its kind, such as the id of a member. It stays the same while the text changes.
+    /// What distinguishes it from others of its kind, such as the id of a member. It stays the same while the
+    /// text changes.
     pub subject: String,
     /// What is wrong, and what to do.
     pub text: String,
@@ -87,10 +89,12 @@ impl Problem {
     }
 }
 
-/// Returns the problems that a node knows of, the most important first. A node that does not serve always has one.
+/// Returns the problems that a node knows of, the most important first. A node that does not serve always has
+/// one.
 pub fn problems(status: &Status) -> Vec<Problem> {
     let (mut problems, mut of_quorum) = (Vec::new(), Vec::new());
-    // Members refuse a replica until the leader admits it, and their reasons advise commands that discovery does not need.
+    // Members refuse a replica until the leader admits it, and their reasons advise commands that discovery
+    // does not need.
     let waits = status.discovery.is_some() && matches!(status.standing, Standing::Waiting(_));
     for finding in explain(slice::from_ref(status)).findings {
         match classify(&finding) {
@@ -142,7 +146,8 @@ fn unfinished_rotation(status: &Status) -> Option<Problem> {
         }
     };
     let text = format!(
-        "a rotation of the secret is unfinished, since {} still {trust} more than one: `status` shows the secrets of each replica",
+        "a rotation of the secret is unfinished, since {} still {trust} more than one: `status` shows the \
+         secrets of each replica",
         and(&names)
     );
     Some(Problem::new(ProblemKind::UnfinishedRotation, "", text))
@@ -152,7 +157,8 @@ fn unfinished_rotation(status: &Status) -> Option<Problem> {
 fn classify(finding: &Finding) -> Option<(ProblemKind, &str)> {
     Some(match finding {
         Finding::NothingKnown | Finding::Led { .. } | Finding::Fine { .. } => return None,
-        // Under load, a log is always a little ahead of another. The leader knows which members do not keep up.
+        // Under load, a log is always a little ahead of another. The leader knows which members do not keep
+        // up.
         Finding::Uncommitted { .. } | Finding::Lags { .. } | Finding::Applies { .. } => return None,
         // These take the statuses of several nodes.
         Finding::Apart { .. }
@@ -265,13 +271,15 @@ fn voters_to_start(status: &Status) -> Option<String> {
     };
     let (have, their) = if missing == 1 { ("has", "its") } else { ("have", "their") };
     Some(format!(
-        "{first}{which} {} {have} to start with {their} data, and be reachable. Only if that is impossible, recover one node (`recover`)",
+        "{first}{which} {} {have} to start with {their} data, and be reachable. Only if that is impossible, \
+         recover one node (`recover`)",
         and(&absent)
     ))
 }
 
-/// Returns how many more voters can fail before the cluster stops, or `None` if this node cannot know: it is an observer, or not
-/// admitted. A voter counts if it is connected, admitted, has caught up, and can store entries.
+/// Returns how many more voters can fail before the cluster stops, or `None` if this node cannot know: it is
+/// an observer, or not admitted. A voter counts if it is connected, admitted, has caught up, and can store
+/// entries.
 pub fn tolerated_failures(status: &Status) -> Option<usize> {
     let (scene, _) = Scene::of(slice::from_ref(status)).filter(|_| serves(status) && has_links(status))?;
     let slow = &status.latencies.slow;

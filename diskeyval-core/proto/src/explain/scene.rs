@@ -35,8 +35,8 @@ pub(super) struct Member<'s> {
     pub(super) up: bool,
 }
 
-/// A count of voters, compared with their majority. While the voters change, both the old and the new ones need a
-/// majority of their own, and each set has a share.
+/// A count of voters, compared with their majority. While the voters change, both the old and the new ones
+/// need a majority of their own, and each set has a share.
 pub(super) struct Share {
     /// The number of voters in the set that are up and meet the condition.
     pub(super) counted: usize,
@@ -44,7 +44,8 @@ pub(super) struct Share {
     pub(super) members: usize,
     /// The size of a majority of the set.
     pub(super) needed: usize,
-    /// The role that is not counted: `Incoming` in the share of the old voters, `Outgoing` in that of the new voters.
+    /// The role that is not counted: `Incoming` in the share of the old voters, `Outgoing` in that of the new
+    /// voters.
     excluded_role: MemberRole,
 }
 
@@ -85,7 +86,8 @@ pub(super) fn serves(view: &Status) -> bool {
     matches!(view.standing, Standing::Member | Standing::Learner | Standing::Observer)
 }
 
-/// Returns `true` if a node connects to all members, so that a missing connection is a problem. An observer connects to one.
+/// Returns `true` if a node connects to all members, so that a missing connection is a problem. An observer
+/// connects to one.
 pub(super) fn has_links(view: &Status) -> bool {
     takes_part(view) && view.standing != Standing::Observer
 }
@@ -153,8 +155,8 @@ impl<'s> Scene<'s> {
         self.members.iter().filter(|member| member.up)
     }
 
-    /// Counts the voters that are up and meet the condition. During a change, returns the set that is further from its
-    /// majority.
+    /// Counts the voters that are up and meet the condition. During a change, returns the set that is further
+    /// from its majority.
     pub(super) fn share(&self, condition: impl Fn(&Member<'s>) -> bool) -> Share {
         let [old, new] = self.shares(condition);
         let shortfall = |share: &Share| share.needed.saturating_sub(share.counted);

@@ -75,7 +75,8 @@ fn without_statuses_nothing_is_known() {
 #[test]
 fn a_full_disk_is_reported_from_any_status() {
     let full = |all: &mut Vec<Status>| all.iter_mut().for_each(|status| status.members[1].disk_full = true);
-    let text = "there is a leader, node-1, in term 7; the disk of node-2 is full: free space on it, unless its log says that too many files are open";
+    let text = "there is a leader, node-1, in term 7; the disk of node-2 is full: free space on it, unless \
+                its log says that too many files are open";
     check(&[(full, text)]);
     let mut one = three();
     full(&mut one);
@@ -106,9 +107,9 @@ fn slow_voters_are_reported_if_a_majority_needs_them() {
         (|all| waits_for(all, &NAMES[2..]), "there is a leader, node-1, in term 7, and nothing is wrong"),
         (
             |all| waits_for(all, &NAMES[1..]),
-            "there is a leader, node-1, in term 7; node-1 has waited 410 ms for node-2 and node-3 to store a vote or an \
-             entry, too long for the election timeout. That takes one fsync there and a round trip: use a faster disk, or raise \
-             `electionTimeoutMs` from 300 to 1700 on all nodes",
+            "there is a leader, node-1, in term 7; node-1 has waited 410 ms for node-2 and node-3 to store a \
+             vote or an entry, too long for the election timeout. That takes one fsync there and a round \
+             trip: use a faster disk, or raise `electionTimeoutMs` from 300 to 1700 on all nodes",
         ),
     ]);
 }
@@ -124,13 +125,15 @@ fn the_least_quota_is_a_warning_at_80_percent_and_a_problem_at_95() {
         (|all| fill(all, 799), "there is a leader, node-1, in term 7, and nothing is wrong"),
         (
             |all| fill(all, 800),
-            "there is a leader, node-1, in term 7, and nothing is wrong; the keys take 80 % of the quota of node-3 (800 of 1000 \
-             bytes), and writes that do not fit are refused as out of memory: delete keys (`usage` and `clients` show whose), or give node-3 more memory",
+            "there is a leader, node-1, in term 7, and nothing is wrong; the keys take 80 % of the quota of \
+             node-3 (800 of 1000 bytes), and writes that do not fit are refused as out of memory: delete \
+             keys (`usage` and `clients` show whose), or give node-3 more memory",
         ),
         (
             |all| fill(all, 950),
-            "there is a leader, node-1, in term 7; the keys take 95 % of the quota of node-3 (950 of 1000 bytes), and writes that do \
-             not fit are refused as out of memory: delete keys (`usage` and `clients` show whose), or give node-3 more memory",
+            "there is a leader, node-1, in term 7; the keys take 95 % of the quota of node-3 (950 of 1000 \
+             bytes), and writes that do not fit are refused as out of memory: delete keys (`usage` and \
+             `clients` show whose), or give node-3 more memory",
         ),
     ]);
 }

@@ -97,7 +97,8 @@ impl fmt::Display for Finding {
             }
             Finding::Split { up, members, most } => write!(
                 f,
-                "{up} of {members} members {} up, but none reaches a majority ({most} at the most, itself included)",
+                "{up} of {members} members {} up, but none reaches a majority ({most} at the most, itself \
+                 included)",
                 are(*up)
             ),
             Finding::Electable { nodes } => {
@@ -121,7 +122,8 @@ impl fmt::Display for Finding {
             Finding::OneWay { deaf, unheard, trouble } => {
                 write!(
                     f,
-                    "{deaf} receives nothing from {unheard} ({trouble}), although {unheard} receives messages from {deaf}"
+                    "{deaf} receives nothing from {unheard} ({trouble}), although {unheard} receives \
+                     messages from {deaf}"
                 )
             }
             Finding::Silent { leader, node, span } => {
@@ -149,7 +151,8 @@ impl fmt::Display for Finding {
             Finding::PutBack { node } => write!(f, "{node}: {PUT_BACK}"),
             Finding::FullDisk { node } => write!(
                 f,
-                "the disk of {node} is full: free space on it, unless its log says that too many files are open"
+                "the disk of {node} is full: free space on it, unless its log says that too many files are \
+                 open"
             ),
             Finding::EmptySeat { node } => write!(f, "{node} is not admitted yet"),
             Finding::Stranger { node } => write!(f, "{node} is no member"),
@@ -163,7 +166,8 @@ impl fmt::Display for Finding {
                 let entries = if behind == 1 { "entry" } else { "entries" };
                 write!(
                     f,
-                    "{node} is {behind} {entries} behind: it has the log up to {last}, and {committed} is committed"
+                    "{node} is {behind} {entries} behind: it has the log up to {last}, and {committed} is \
+                     committed"
                 )
             }
             Finding::Applies { node, applied, committed } => {
@@ -174,8 +178,9 @@ impl fmt::Display for Finding {
             }
             Finding::NearQuota { node, used, quota } => write!(
                 f,
-                "the keys take {} % of the quota of {node} ({used} of {quota} bytes), and writes that do not fit are refused as out of \
-                 memory: delete keys (`usage` and `clients` show whose), or give {node} more memory",
+                "the keys take {} % of the quota of {node} ({used} of {quota} bytes), and writes that do not \
+                 fit are refused as out of memory: delete keys (`usage` and `clients` show whose), or give \
+                 {node} more memory",
                 super::quota::percent(*used, *quota)
             ),
             Finding::OtherCluster { why, .. } | Finding::DiscoveryObstacle { why, .. } => f.write_str(why),
@@ -184,21 +189,22 @@ impl fmt::Display for Finding {
             }
             Finding::MajorityInZone { zone, nodes, voters } => write!(
                 f,
-                "the zone {zone} has {} of {voters} voters ({}), so its loss would stop the cluster: run replicas in three zones or more",
+                "the zone {zone} has {} of {voters} voters ({}), so its loss would stop the cluster: run \
+                 replicas in three zones or more",
                 nodes.len(),
                 commas(nodes)
             ),
             Finding::MajorityOnMachine { machine, nodes, voters } => write!(
                 f,
-                "the machine {machine} has {} of {voters} voters ({}), so its loss would stop the cluster: the voters need three machines \
-                 or more",
+                "the machine {machine} has {} of {voters} voters ({}), so its loss would stop the cluster: \
+                 the voters need three machines or more",
                 nodes.len(),
                 commas(nodes)
             ),
             Finding::SlowVoters { node, voters, took, election_timeout } => write!(
                 f,
-                "{node} has waited {} ms for {} to store a vote or an entry, too long for the election timeout. That takes one \
-                 fsync there and a round trip: {}",
+                "{node} has waited {} ms for {} to store a vote or an entry, too long for the election \
+                 timeout. That takes one fsync there and a round trip: {}",
                 took.as_millis(),
                 and(voters),
                 slow_disk_remedy(*took, *election_timeout)

@@ -1,4 +1,5 @@
-//! Rules 1 and 2 for every fleet of up to six replicas, without a network. Stale views and elections remain for the simulator.
+//! Rules 1 and 2 for every fleet of up to six replicas, without a network. Stale views and elections remain
+//! for the simulator.
 
 use alloc::format;
 use alloc::string::String;
@@ -11,7 +12,8 @@ use crate::types::MemberChange;
 
 const MAX_REPLICAS: usize = 6;
 
-/// Returns all lists of `count` of these kinds, in one order each. The order of replicas matters only for ties.
+/// Returns all lists of `count` of these kinds, in one order each. The order of replicas matters only for
+/// ties.
 fn lists<'k>(kinds: &[&'k str], count: usize) -> Vec<Vec<&'k str>> {
     if count == 0 {
         return [Vec::new()].into();
@@ -22,7 +24,8 @@ fn lists<'k>(kinds: &[&'k str], count: usize) -> Vec<Vec<&'k str>> {
     (0..kinds.len()).flat_map(with).collect()
 }
 
-/// Checks each fleet whose voters and other replicas have these marks, and returns their number. The first mark of a newcomer is `|`.
+/// Checks each fleet whose voters and other replicas have these marks, and returns their number. The first
+/// mark of a newcomer is `|`.
 fn for_all(of_voters: &[&str], of_others: &[&str], mut check: impl FnMut(Roles, &str)) -> usize {
     let mut count = 0;
     for voters in (1..=MAX_REPLICAS).flat_map(|voters| lists(of_voters, voters)) {
@@ -56,7 +59,8 @@ fn stays(replica: &Observed) -> bool {
     replica.health == Health::Ready && replica.departure.is_none()
 }
 
-/// Takes the steps of the leader until none is left. Each keeps a majority, and the number of voters until a voter is overdue.
+/// Takes the steps of the leader until none is left. Each keeps a majority, and the number of voters until a
+/// voter is overdue.
 fn settle(fleet: &mut Roles, name: &str) {
     for _ in 0..3 * MAX_REPLICAS {
         let Some(Choice { change, demoted, decision }) = fleet.next_change() else { return };

@@ -1,16 +1,19 @@
 //! Rule 1: a voter stays until it is replaced.
 //!
-//! A member *ends* when its process is asked to stop. Its *successor* is the replica that takes its vote. The data of a
-//! *temporary* voter disappears with it, and that of a *lasting* voter stays in its directory.
+//! A member *ends* when its process is asked to stop. Its *successor* is the replica that takes its vote. The
+//! data of a *temporary* voter disappears with it, and that of a *lasting* voter stays in its directory.
 //!
 //! A member that ends takes part until the leader has removed it. Four terms decide when it gives up:
 //!
-//! - The *deadline* is `handoverMs` before the platform kills the process, but no earlier than half of the grace.
-//! - A *successor* is a learner or a new voter that has joined, has room, and does not end. Until the deadline it counts even
-//!   if it is silent, since it may only be paused, but not if its port refuses connections. Afterwards it needs a link, and so
-//!   does a majority. If there is no rest, a silent voter that is not known to end counts, too. If the rest is a minority,
-//!   its voters that stay count once this node is overdue.
-//! - The *quiet* is the time without a report of a successor's progress and, for a temporary voter, without a successor.
+//! - The *deadline* is `handoverMs` before the platform kills the process, but no earlier than half of the
+//!   grace.
+//! - A *successor* is a learner or a new voter that has joined, has room, and does not end. Until the
+//!   deadline it counts even if it is silent, since it may only be paused, but not if its port refuses
+//!   connections. Afterwards it needs a link, and so does a majority. If there is no rest, a silent voter
+//!   that is not known to end counts, too. If the rest is a minority, its voters that stay count once this
+//!   node is overdue.
+//! - The *quiet* is the time without a report of a successor's progress and, for a temporary voter, without a
+//!   successor.
 //! - The *rest* are the other voters that are linked, and stay or last.
 //!
 //! | The node | is overdue at the deadline, or after a quiet of | stops, unless it is removed |
@@ -22,13 +25,14 @@
 //! | Temporary, and the rest is a minority | the same, but at most [`MINORITY_QUIET`] | the same |
 //! | Temporary, and there is no rest | never | the same |
 //!
-//! If the rest is a minority, the *silence* decides when the voter is overdue: the quiet, with only linked successors counted. A
-//! grace that is cut short would otherwise cost the majority. The exception is a voter that has seen all voters end, and none
-//! of them return. Its rest consists of successors, and the first of them would replace all voters.
+//! If the rest is a minority, the *silence* decides when the voter is overdue: the quiet, with only linked
+//! successors counted. A grace that is cut short would otherwise cost the majority. The exception is a voter
+//! that has seen all voters end, and none of them return. Its rest consists of successors, and the first of
+//! them would replace all voters.
 //!
-//! Once a voter is *overdue*, the leader removes the temporary voters that end, with or without successors. Until then, the
-//! cluster survives the loss of the rest instead. A voter cannot take that notice back, so it gives the notice only if the
-//! leader can act on it, or the kill is near.
+//! Once a voter is *overdue*, the leader removes the temporary voters that end, with or without successors.
+//! Until then, the cluster survives the loss of the rest instead. A voter cannot take that notice back, so it
+//! gives the notice only if the leader can act on it, or the kill is near.
 
 mod progress;
 #[cfg(test)]
@@ -46,7 +50,8 @@ pub(crate) use progress::{CatchUps, ProgressSample};
 /// If all replicas stop within this time, the same voters are needed at the next start.
 pub(crate) const STOP_TOGETHER: Duration = Duration::from_millis(1500);
 
-/// The longest quiet of a temporary voter whose kill could take the majority. A machine that shuts down may cut the grace to 10 s.
+/// The longest quiet of a temporary voter whose kill could take the majority. A machine that shuts down may
+/// cut the grace to 10 s.
 const MINORITY_QUIET: Duration = Duration::from_secs(5);
 
 /// How a node ends.
@@ -167,7 +172,8 @@ impl Wait {
             self.since = None;
             return Duration::ZERO;
         }
-        // The wait begins when this node notices the loss. A pause of its own may have broken its links, and new ones take time.
+        // The wait begins when this node notices the loss. A pause of its own may have broken its links, and
+        // new ones take time.
         now.since(*self.since.get_or_insert(now))
     }
 
@@ -222,7 +228,8 @@ impl Handover {
         self.silence.restart(now);
     }
 
-    /// Returns `true` if this node has run for longer than `handoverMs`, and stays because a successor could still get its data.
+    /// Returns `true` if this node has run for longer than `handoverMs`, and stays because a successor could
+    /// still get its data.
     pub(crate) fn is_held_by_successor(&self, now: Instant) -> bool {
         self.quiet.since.is_none()
             && self.notice.is_some_and(|notice| now.since(notice.since) >= self.timeout)

@@ -1,17 +1,25 @@
 //! Rule 2: one ranking chooses the voters among all replicas.
 //!
-//! The order is: fit and staying, lasting, proven, spread over zones and then over machines, a voter already, a member already,
-//! priority, uptime. The leader makes the first of these changes that can begin at once:
+//! The order is: fit and staying, lasting, proven, spread over zones and then over machines, a voter already,
+//! a member already, priority, uptime. The leader makes the first of these changes that can begin at once:
 //!
-//! 1. Voters that are silent, unfit or ending are replaced, and missing ones are added, in one step. An unfit one stays a learner.
-//! 2. Learners that are silent or ending are removed. While a temporary voter ends, silent ones stay if there is room.
-//! 3. A learner takes the vote of a voter that ranks lower: at once if only its directory lasts, and otherwise in a calm cluster.
-//! 4. A replica becomes a learner. If it should vote and finds no free slot, the worst learner becomes an observer.
+//! 1. Voters that are silent, unfit or ending are replaced, and missing ones are added, in one step. An unfit
+//!    one stays a learner.
+//! 2. Learners that are silent or ending are removed. While a temporary voter ends, silent ones stay if there
+//!    is room.
+//! 3. A learner takes the vote of a voter that ranks lower: at once if only its directory lasts, and
+//!    otherwise in a calm cluster.
+//! 4. A replica becomes a learner. If it should vote and finds no free slot, the worst learner becomes an
+//!    observer.
 //!
-//! Each swap gains in fitness, lasting or spread, so the votes come to rest. A running voter loses its vote only by a swap.
+//! Each swap gains in fitness, lasting or spread, so the votes come to rest. A running voter loses its vote
+//! only by a swap.
 //!
-//! A replica is *lasting* if its directory outlives it, and otherwise *temporary*. It is *ending* once it is asked to stop
-//! (`handover.rs`). For *proven* and *calm*, see [`Roles`].
+//! A replica is *lasting* if its directory outlives it, and otherwise *temporary*. It is *ending* once it is
+//! asked to stop (`handover.rs`). For *proven* and *calm*, see [`Roles`].
+//!
+//! No slots are kept free for missing zones, since a second replica of another zone could take them. A
+//! learner can give up its slot instead, because its locks and leases outlive it.
 
 #[cfg(test)]
 pub(super) mod tests;
@@ -67,7 +75,8 @@ pub(crate) struct Observed {
     pub(crate) keeps_vote: bool,
     /// It has waited for too long, or will soon be killed (`handover.rs`).
     pub(crate) is_overdue: bool,
-    /// It has never joined, and no probe finds it. A replica may end between its last probe and its admission.
+    /// It has never joined, and no probe finds it. A replica may end between its last probe and its
+    /// admission.
     pub(crate) is_absent: bool,
     /// Its priority as a leader; higher is preferred.
     pub(crate) priority: u8,
@@ -141,11 +150,13 @@ pub(crate) struct Roles {
     pub(crate) proven_after: Duration,
     /// The members have not changed for `replaceAfter`.
     pub(crate) is_calm: bool,
-    /// The leader was elected within the last election timeout, so the best successor may not have answered yet.
+    /// The leader was elected within the last election timeout, so the best successor may not have answered
+    /// yet.
     pub(crate) has_new_leader: bool,
 }
 
-/// How well a replica fits beside other members. The fields are compared in order, and the lowest is the best.
+/// How well a replica fits beside other members. The fields are compared in order, and the lowest is the
+/// best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_temporary: bool,
@@ -281,7 +292,8 @@ impl Roles {
 
     /// Returns the removal of a learner that is ending or silent (change 2).
     fn remove_learner(&self) -> Option<Choice> {
-        // A silent learner may be a paused successor. The membership is all that tells the ending voters to wait for it.
+        // A silent learner may be a paused successor. The membership is all that tells the ending voters to
+        // wait for it.
         let keeps_silent = self.present_voters().any(Observed::ends_with_its_data) && self.has_room();
         mutate!(keeps_silent, SilentSuccessorIsRemoved => false);
         let goes = |learner: &&Observed| {
@@ -294,8 +306,8 @@ impl Roles {
         Some(Choice::new(MemberChange::Remove { node: learner.id.clone() }, decision))
     }
 
-    /// Returns what the cluster gains if `successor` takes the vote of `previous`. The lowest value is the greatest
-    /// gain; `None` is no gain.
+    /// Returns what the cluster gains if `successor` takes the vote of `previous`. The lowest value is the
+    /// greatest gain; `None` is no gain.
     fn gain(&self, previous: &Observed, successor: &Profile) -> Option<impl Ord + use<>> {
         let others = self.present_voters().filter(|voter| voter.id != previous.id && !voter.is_going());
         let before = Rank { is_new: false, ..self.rank(&previous.profile, others.clone()) };

@@ -1,8 +1,8 @@
-//! What a node knows about the addresses of replicas: which process has answered the last probe at each, and since when.
-//! A *probe* is a short connection on which both ends describe themselves.
+//! What a node knows about the addresses of replicas: which process has answered the last probe at each, and
+//! since when. A *probe* is a short connection on which both ends describe themselves.
 //!
-//! A DNS name may give only a part of its addresses in each answer. So an address counts while the name lists it, while the same process
-//! answers there, while a peer reports it, and for the grace period after that.
+//! A DNS name may give only a part of its addresses in each answer. So an address counts while the name lists
+//! it, while the same process answers there, while a peer reports it, and for the grace period after that.
 
 mod pace;
 #[cfg(test)]
@@ -23,8 +23,8 @@ use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, Sto
 pub(crate) use pace::Pace;
 pub(crate) use pace::order;
 
-/// The largest number of addresses that a node tracks. Further addresses forbid founding, and are ignored unless they
-/// belong to members.
+/// The largest number of addresses that a node tracks. Further addresses forbid founding, and are ignored
+/// unless they belong to members.
 pub(crate) const MAX_ADDRESSES: usize = 256;
 
 /// The largest total size of the addresses in one probe. The frames of a handshake are small.
@@ -45,7 +45,7 @@ pub(crate) struct Probe {
 pub(crate) enum ReplicaState {
     /// It knows of no cluster, and may found one.
     Blank,
-    /// It has no cluster, but takes part in a founding, or waits to be admitted.
+    /// It has no cluster, but takes part in a bootstrap, or waits to be admitted.
     Waiting,
     /// It has data of this cluster. `is_full`: there is no room for another learner.
     InCluster { id: ClusterId, is_full: bool },
@@ -129,8 +129,8 @@ pub(crate) struct Target {
     source: Source,
     /// When there was the last sign that the address belongs to the replicas.
     seen_at: Instant,
-    /// The process that has answered while the name listed the address, or that has answered first. A different process
-    /// at an unlisted address may belong to anything.
+    /// The process that has answered while the name listed the address, or that has answered first. A
+    /// different process at an unlisted address may belong to anything.
     pub(super) boot: Option<u128>,
     /// When the last completed probe began.
     pub(super) checked_at: Option<Instant>,
@@ -207,7 +207,8 @@ pub(crate) struct Replicas {
     pub(crate) trouble: Option<String>,
     /// The resolver has answered at least once, perhaps with a failure.
     pub(super) is_resolved: bool,
-    /// When the addresses have last changed, or a node has probed this one that may found a cluster or has begun to.
+    /// When the addresses have last changed, or a node has probed this one that may found a cluster or has
+    /// begun to.
     pub(crate) disturbed_at: Instant,
     /// When a blank node with a lower id, which would found the cluster instead, has last probed this one.
     pub(crate) yielded_at: Option<Instant>,
@@ -267,8 +268,8 @@ impl Replicas {
         }
     }
 
-    /// Records the addresses that the names resolve to. With `trouble`, some names have failed. If all have, the
-    /// previous addresses stay.
+    /// Records the addresses that the names resolve to. With `trouble`, some names have failed. If all have,
+    /// the previous addresses stay.
     pub(crate) fn list(&mut self, addresses: Vec<Address>, mut trouble: Option<String>, now: Instant) {
         self.started_at.get_or_insert(now);
         self.is_resolved = true;
@@ -304,8 +305,8 @@ impl Replicas {
         self.schedule.wake();
     }
 
-    /// Makes room for another address, and returns `false` if that is impossible. No address displaces a member's, and
-    /// only a member's displaces a listed one.
+    /// Makes room for another address, and returns `false` if that is impossible. No address displaces a
+    /// member's, and only a member's displaces a listed one.
     fn make_room(&mut self, new: &Address, now: Instant) -> bool {
         self.disturbed_at = now;
         if self.targets.len() < MAX_ADDRESSES {
@@ -438,8 +439,9 @@ impl Replicas {
         self.interval
     }
 
-    /// Returns `true` unless the name means another cluster: some listed address answers as another one, and none as this one. A clone
-    /// that was restored elsewhere has the same secret, and must not take the replicas of production.
+    /// Returns `true` unless the name means another cluster: some listed address answers as another one, and
+    /// none as this one. A clone that was restored elsewhere has the same secret, and must not take the
+    /// replicas of production.
     pub(crate) fn name_means_cluster(&self, cluster_name: &str, belongs: impl Fn(&Replica) -> bool) -> bool {
         let listed = self.targets.values().filter(|target| target.is_listed());
         let answers = listed.clone().filter_map(|target| target.answer.as_ref().ok());

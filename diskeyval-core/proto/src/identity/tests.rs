@@ -1,5 +1,5 @@
-//! Every row of the table at [`of_certificate`] stands above the test that shows it. Certificates are put together by hand
-//! (whom one names does not depend on its signature), and some as a CA would issue them.
+//! Every row of the table at [`of_certificate`] stands above the test that shows it. Certificates are put
+//! together by hand (whom one names does not depend on its signature), and some as a CA would issue them.
 
 extern crate std;
 

@@ -9,12 +9,13 @@ use alloc::vec::Vec;
 
 use bytes::{BufMut, Bytes, BytesMut};
 
+use crate::config::Settings;
 use crate::raft::{Append, DurableMessage, Heartbeat, LeaderMessage, Outgoing, SnapshotChunk, VoteRequest};
 use crate::transport::wire::{self, Hello, VERSIONS};
 use crate::transport::{Service, WriteRejection};
 use crate::types::{
-    ClusterId, Command, Entry, EntryId, Incarnation, Index, MemberChange, NodeId, Payload, Settings,
-    StorageKind, Term, Write,
+    ClusterId, Command, Entry, EntryId, Incarnation, Index, MemberChange, NodeId, Payload, StorageKind, Term,
+    Write,
 };
 
 /// The content of a forged hello.

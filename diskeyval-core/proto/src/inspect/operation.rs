@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use crate::types::{Action, Batch, Condition, Expect, Expiry, LeaseAction, LeaseId};
+use crate::types::{Action, Batch, Condition, Expect, Expiry, LeaseAction, LeaseId, prefix_of_appended};
 
 /// An operation of a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +44,22 @@ pub enum Effect {
         /// The bounds, which are included.
         within: (i64, i64),
     },
+    /// It checks the number of keys in the range that starts with the key.
+    CheckCount {
+        /// The first key after the range, if it has an upper bound.
+        end: Option<Bytes>,
+        /// The bounds of the number, which are included.
+        within: (u64, u64),
+    },
+    /// It sets a new key to this value, and lets it expire. The key of the operation is the prefix of the new one.
+    Append(Bytes, Expiry),
+}
+
+impl Effect {
+    /// Returns `true` if it changes nothing, and ends its batch unless it matches.
+    pub fn is_check(&self) -> bool {
+        matches!(self, Effect::Check | Effect::CheckNone | Effect::CheckCount { .. })
+    }
 }
 
 /// The condition of an operation.
@@ -82,6 +98,12 @@ pub fn level_three(batch: &Batch) -> impl Iterator<Item = LevelThree> {
     })
 }
 
+/// Returns `true` if a batch counts a range or appends.
+#[doc(hidden)]
+pub fn needs_level_four(batch: &Batch) -> bool {
+    batch.operations().any(|op| matches!(op.action, Action::CheckCount { .. } | Action::Append(..)))
+}
+
 /// Returns `true` if a batch is a chained update with a predecessor: it expects revision 0, which the leader may replace.
 #[doc(hidden)]
 pub fn has_predecessor(batch: &Batch) -> bool {
@@ -91,7 +113,11 @@ pub fn has_predecessor(batch: &Batch) -> bool {
 /// Returns the operations of a batch, in order. A patch of a Redis client appears as [`Effect::Set`] of an empty value.
 pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
     batch.operations().map(|op| Operation {
-        key: op.key,
+        key: if let Action::Append(..) = op.action {
+            op.key.slice_ref(prefix_of_appended(&op.key))
+        } else {
+            op.key
+        },
         effect: match op.action {
             Action::Check => Effect::Check,
             Action::CheckNone => Effect::CheckNone,
@@ -101,6 +127,8 @@ pub fn operations(batch: &Batch) -> impl Iterator<Item = Operation> {
             Action::Lease(LeaseAction::Grant(ttl)) => Effect::Grant(ttl),
             Action::Lease(LeaseAction::Renew(lease)) => Effect::Renew(lease),
             Action::Lease(LeaseAction::Revoke(lease)) => Effect::Revoke(lease),
+            Action::CheckCount { end, within } => Effect::CheckCount { end, within },
+            Action::Append(value, expiry) => Effect::Append(value, expiry),
             Action::Delete => Effect::Delete,
             Action::Add { by, within } => Effect::Add { by, within: within.unwrap_or((i64::MIN, i64::MAX)) },
         },

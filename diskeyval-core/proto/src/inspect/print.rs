@@ -66,6 +66,7 @@ fn leader_message(f: &mut impl Write, message: &LeaderMessage, entries: &[Entry]
             f.write_str("]")
         }
         LeaderMessage::Commit { term, commit } => write!(f, "commit t{term} {commit}"),
+        LeaderMessage::Stored { term, index } => write!(f, "stored t{term} {index}"),
         LeaderMessage::Heartbeat(heartbeat) => {
             write!(f, "heartbeat t{} commit={} round={}", heartbeat.term, heartbeat.commit, heartbeat.round)
         }

@@ -166,6 +166,7 @@ pub fn node(number: usize) -> Status {
         machine: None,
         matched: leads.then_some(Index(100)),
         heard: None,
+        round_trip: None,
     };
     Status {
         node_id: id(NAMES[number - 1]),

@@ -33,7 +33,10 @@ impl Request {
             Request::Get { key, .. } => Measured::Read.begin("get", key, now),
             Request::Scan { scan, .. } => Measured::Read.begin("scan", scan.range().start(), now),
             Request::ViewOf { range, .. } => Measured::Read.begin("view", range.start(), now),
-            Request::LookUp(keys, _) => Measured::Read.begin("get", keys.first()?, now),
+            Request::LookUp(keys, ranges, _) => {
+                let first = keys.first().or_else(|| Some(ranges.first()?.range.start()))?;
+                Measured::Read.begin("get", first, now)
+            }
             Request::ViewWith { .. } => Measured::Read.begin("view", b"", now),
             _ => return None,
         })
@@ -59,7 +62,7 @@ impl Request {
             | Request::OwnAddress(_) => Needs::Nothing,
             Request::RenewLinks
             | Request::Get { read: Read::Local, .. }
-            | Request::LookUp(_, Read::Local)
+            | Request::LookUp(_, _, Read::Local)
             | Request::ViewWith { read: Read::Local }
             | Request::ViewOf { read: Read::Local, .. }
             | Request::Backup { read: Read::Local }

@@ -16,9 +16,9 @@ use core::{fmt, mem};
 
 use bytes::Bytes;
 
-use super::snapshot::{NotASnapshot, Verifier};
+use super::snapshot::{NotASnapshot, SkimmedPair, Skimmer, Verifier};
 use super::{Decoder, Encoder, Snapshot, View};
-use crate::types::{ClusterId, Fault, Level, Payload, Position, millis};
+use crate::types::{ClusterId, Fault, KeyRange, Level, Payload, Position, millis};
 use date::{Date, HEADER};
 
 /// The largest size of a chunk of a backup in bytes.
@@ -191,6 +191,28 @@ impl Default for BackupReader {
 #[derive(Default)]
 pub struct BackupVerifier(Dated<Verifier>);
 
+/// Reads the pairs of a range from a backup, in chunks of any size, without keeping them.
+#[derive(Debug)]
+pub struct BackupPairs {
+    reader: Dated<Skimmer>,
+    /// The time of day in milliseconds since 1970.
+    now: u64,
+    expired: usize,
+}
+
+/// A pair of a backup.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BackupPair {
+    /// The key.
+    pub key: Bytes,
+    /// Its value.
+    pub value: Bytes,
+    /// How long it still lives, if it expires.
+    pub ttl: Option<Duration>,
+    /// Whether it ends with a lease.
+    pub has_lease: bool,
+}
+
 /// What a verified backup has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BackupSummary {
@@ -220,6 +242,20 @@ trait Decode {
 }
 
 impl Decode for Decoder {
+    fn push(&mut self, bytes: &[u8]) -> Result<(), NotASnapshot> {
+        self.push(bytes)
+    }
+
+    fn read_bytes(&self) -> u64 {
+        self.read_bytes()
+    }
+
+    fn is_done(&self) -> bool {
+        self.is_done()
+    }
+}
+
+impl Decode for Skimmer {
     fn push(&mut self, bytes: &[u8]) -> Result<(), NotASnapshot> {
         self.push(bytes)
     }
@@ -310,6 +346,39 @@ impl BackupVerifier {
         let (cluster, revision, keys) = self.0.decoder.finish().ok_or_else(|| self.0.missing_rest())?;
         let date = self.0.date().map(|date| Duration::from_millis(date.since_1970));
         Ok(BackupSummary { cluster, revision, keys, date })
+    }
+}
+
+impl BackupPairs {
+    /// Begins to read the pairs that [`Backup::as_of`] would leave at a time of day.
+    pub fn new(range: KeyRange, since_1970: Duration) -> BackupPairs {
+        let reader = Dated { start: Start::default(), decoder: Skimmer::new(Some(range)) };
+        BackupPairs { reader, now: millis(since_1970), expired: 0 }
+    }
+
+    /// Takes the next bytes, and returns the pairs that end in them. These may be damaged unless [`finish`](Self::finish) succeeds.
+    ///
+    /// # Errors
+    /// The bytes cannot belong to a backup.
+    pub fn push(&mut self, bytes: &[u8]) -> Result<Vec<BackupPair>, BadBackup> {
+        self.reader.push(bytes)?;
+        let now = self.reader.date().map(|date| date.time_at(self.now));
+        let alive = |SkimmedPair { key, value, expires_at, has_lease, time }| {
+            let left = expires_at.map(|end: u64| end.saturating_sub(time.max(now.unwrap_or(0))));
+            // Without a date, nothing has expired.
+            let has_expired = now.is_some() && left == Some(0);
+            self.expired += usize::from(has_expired);
+            (!has_expired).then(|| BackupPair { key, value, ttl: left.map(Duration::from_millis), has_lease })
+        };
+        Ok(self.reader.decoder.take_pairs().into_iter().filter_map(alive).collect())
+    }
+
+    /// Returns how many keys of the range have expired.
+    ///
+    /// # Errors
+    /// Bytes are missing at the end.
+    pub fn finish(&self) -> Result<usize, BadBackup> {
+        if self.reader.decoder.is_done() { Ok(self.expired) } else { Err(self.reader.missing_rest()) }
     }
 }
 

@@ -6,6 +6,9 @@
 //! 3. A key or lease whose time has come is *due*. It is removed by a following *tick*, an entry that does nothing else
 //!    ([`Payload::Tick`](crate::types::Payload)), so all nodes remove it at the same revision.
 //! 4. The *session* of a remote client is a lease without keys, whose owner is that client.
+//!
+//! Each node of the trees knows the earliest time below it. That saves a second tree in the order of time,
+//! and lets a snapshot load in the order of the keys.
 
 use alloc::vec::Vec;
 
@@ -466,6 +469,26 @@ impl ExpiriesLoader {
             self.expiries.register_expiry(key, expiry);
         }
         is_added
+    }
+
+    /// Works like [`push`](Self::push), but only counts the key for the hash. Returns the time at which it expires, or `None` if
+    /// its lease does not exist or is full.
+    pub(super) fn skim(&mut self, key: &[u8], expiry: KeyExpiry) -> Option<u64> {
+        let expiries = &mut self.expiries;
+        expiries.hash = expiries.hash.wrapping_add(key_hash(key, expiry));
+        match expiry {
+            KeyExpiry::At(time) => Some(time),
+            KeyExpiry::With(id) => {
+                let lease = expiries.lease(id).filter(|lease| lease.keys < MAX_KEYS_PER_LEASE)?;
+                expiries.change_lease(id, |lease| lease.keys += 1);
+                Some(lease.ends_at)
+            }
+        }
+    }
+
+    /// Returns the replicated time.
+    pub(super) fn time(&self) -> u64 {
+        self.expiries.time
     }
 
     pub(super) fn finish(self) -> Expiries {

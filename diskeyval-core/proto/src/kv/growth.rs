@@ -21,11 +21,15 @@ pub(crate) struct Growth {
 impl Growth {
     pub(super) fn of_op(op: &Op, map: &Map, expiries: &Expiries) -> Growth {
         let (value, expiry) = match &op.action {
-            Action::Set(value, expiry) => (Some(value.len()), *expiry),
+            Action::Set(value, expiry) | Action::Append(value, expiry) => (Some(value.len()), *expiry),
             Action::Patch(patch, expiry) => (Some(patch.value_len()), *expiry),
             Action::Add { .. } => (Some(0), Expiry::Keep),
             Action::Expire(expiry) => (None, *expiry),
-            Action::Check | Action::CheckNone | Action::Delete | Action::Lease(_) => {
+            Action::Check
+            | Action::CheckNone
+            | Action::CheckCount { .. }
+            | Action::Delete
+            | Action::Lease(_) => {
                 return Growth::default();
             }
         };
@@ -53,7 +57,7 @@ pub(super) fn is_balanced(operations: &Operations, map: &Map, expiries: &Expirie
     // The length of the value of a key, and whether the key expires.
     let present = |key: &[u8]| map.find(key).map(|found| (found.value.len(), expiries.get(key).is_some()));
     let mut keys = BTreeMap::new();
-    for op in operations.iter() {
+    for op in operations.iter_at(u64::MAX) {
         // In an independent batch, the operation that frees memory could be left out while the others take effect.
         let may_fail = || op.condition.is_some() || op.action.is_check() || op.named_lease().is_some();
         if operations.independent && may_fail() {
@@ -66,12 +70,14 @@ pub(super) fn is_balanced(operations: &Operations, map: &Map, expiries: &Expirie
             Expiry::After(_) | Expiry::Lease(_) => true,
         };
         *key = match op.action {
-            Action::Set(value, expiry) => Some((value.len(), expires(expiry))),
+            Action::Set(value, expiry) | Action::Append(value, expiry) => {
+                Some((value.len(), expires(expiry)))
+            }
             Action::Patch(patch, expiry) => Some((patch.value_len(), expires(expiry))),
             Action::Add { .. } => key.or(Some((0, false))),
             Action::Expire(expiry) => key.map(|(len, _)| (len, expires(expiry))),
             Action::Delete => None,
-            Action::Check | Action::CheckNone | Action::Lease(_) => *key,
+            Action::Check | Action::CheckNone | Action::CheckCount { .. } | Action::Lease(_) => *key,
         };
     }
     let bytes = |key: &[u8], state: Option<(usize, bool)>| {

@@ -17,7 +17,7 @@ use crate::kv::map::{Map, is_small};
 use crate::kv::pairs::PreviousValue;
 use crate::kv::sessions::Sessions;
 use crate::kv::{Expiries, Growth, Usage, View, growth, lock_keys};
-use crate::mutants::{Mutant, is};
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
     Cause, ClusterId, Command, Content, Expect, Found, Index, LeaseId, Level, Membership, Op, Outcome, Owner,
     PREFETCH_BATCH, Payload, Position, PreviousEnd, SessionId, Update, Versioned, Write, WriteResult,
@@ -129,7 +129,9 @@ impl Machine {
         assert_eq!(at, self.applied.next(), "entries are applied one after the other");
         self.applied = at;
         if payload.level() > self.level {
-            if self.level < Level::Three && payload.level() >= Level::Three {
+            let reaches_three = self.level < Level::Three && payload.level() >= Level::Three;
+            mutate!(reaches_three, JumpSkipsLevelThree => payload.level() == Level::Three);
+            if reaches_three {
                 self.deletions.begin_replicating(at.0);
             }
             self.level = payload.level();
@@ -420,13 +422,16 @@ impl Machine {
         let of_op = |op: Op| Growth::of_op(&op, &self.map, &self.expiries);
         match content {
             Content::Command(command) => of_op(command.clone().operation()),
-            Content::Batch(operations) => operations.iter().map(of_op).fold(Growth::default(), Growth::plus),
+            // No stored key has this revision in its name, so each append counts as a new key.
+            Content::Batch(operations) => {
+                operations.iter_at(u64::MAX).map(of_op).fold(Growth::default(), Growth::plus)
+            }
         }
     }
 
-    /// Returns an upper bound of the bytes that a view of an earlier state keeps alive besides this state.
-    pub(crate) fn replaced_since(&self, view: Usage) -> u64 {
-        self.replaced().saturating_sub(view.replaced)
+    /// Returns the memory of this state, as a view of it has it.
+    pub(crate) fn usage(&self) -> Usage {
+        Usage { bytes: self.bytes(), replaced: self.replaced(), ..Usage::default() }
     }
 
     /// Returns the memory that changes have replaced in this process. A view keeps no more alive than was added since it was taken.
@@ -559,7 +564,7 @@ impl Machine {
     /// Returns all keys at a later time.
     pub(crate) fn view_at(&self, time: u64) -> View {
         let position = Position::new(self.cluster, self.applied.0);
-        let usage = Usage { bytes: self.bytes(), replaced: self.replaced(), ..Usage::default() };
+        let usage = self.usage();
         let map = self.map.clone();
         let expiries = self.expiries.clone();
         let deletions = self.deletions.clone();

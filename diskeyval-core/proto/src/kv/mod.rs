@@ -16,6 +16,7 @@ mod machine;
 pub(crate) mod map;
 mod old_states;
 mod pairs;
+mod pinned;
 mod scan;
 mod sessions;
 mod snapshot;
@@ -23,7 +24,8 @@ mod view;
 
 pub use crate::types::lock_key::is_lock_key;
 pub use backup::{
-    BYTES_FOLLOW_BACKUP, Backup, BackupReader, BackupStream, BackupSummary, BackupVerifier, BadBackup,
+    BYTES_FOLLOW_BACKUP, Backup, BackupPair, BackupPairs, BackupReader, BackupStream, BackupSummary,
+    BackupVerifier, BadBackup,
 };
 pub(crate) use clients::CLIENT_WINDOW;
 pub(crate) use expiries::{Expiries, MAX_EXPIRED_PER_TICK};
@@ -37,8 +39,9 @@ pub use map::Key;
 pub(crate) use map::Map as Keys;
 pub(crate) use old_states::OldStates;
 pub use pairs::owned;
+pub use pinned::{PinnedStates, pins_too_much};
 pub(crate) use scan::{Connection, NextPage, scan_is_over};
-pub use scan::{Page, Scan};
+pub use scan::{MAX_PAIRS, Page, Scan};
 pub(crate) use sessions::WINDOW;
-pub(crate) use snapshot::{Corrupted, Decoder, Encoder, Snapshot};
+pub(crate) use snapshot::{Corrupted, Decoder, Encoder, NotASnapshot, Skimmer, Snapshot};
 pub use view::{Pairs, Usage, View};

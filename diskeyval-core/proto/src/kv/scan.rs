@@ -10,7 +10,7 @@ use crate::mutants::mutate;
 use crate::types::{ClientKey, Error, KeyRange, Refusal, Versioned};
 
 /// The maximum number of pairs of one page.
-const MAX_PAIRS: usize = 1000;
+pub const MAX_PAIRS: usize = 1000;
 
 /// The maximum number of keys that one page counts for a client.
 const MAX_COUNTED: usize = 1 << 16;

@@ -17,6 +17,7 @@
 //! Pairs are sorted by key. Every node encodes the same state as the same bytes, so a transfer can be resumed
 //! from another node.
 
+mod skimmer;
 mod verifier;
 
 use alloc::boxed::Box;
@@ -43,6 +44,9 @@ use crate::types::{
     EntryId, Genesis, Index, LeaseId, Level, Membership, SessionId, Versioned, compact, make_room,
     state_bytes,
 };
+use skimmer::Skim;
+pub(super) use skimmer::SkimmedPair;
+pub(crate) use skimmer::Skimmer;
 pub(super) use verifier::Verifier;
 
 /// The first bytes of a snapshot.
@@ -318,6 +322,8 @@ pub(crate) struct Decoder {
     read_bytes: u64,
     /// Whether small pairs are packed.
     packs: bool,
+    /// Takes the pairs in place of the state, in a [`Skimmer`].
+    skim: Option<Box<Skim>>,
 }
 
 /// The part of the snapshot that a decoder expects next.
@@ -358,6 +364,7 @@ impl Default for Decoder {
             checksum: Xxh3::new(),
             read_bytes: 0,
             packs: true,
+            skim: None,
         }
     }
 }
@@ -412,7 +419,9 @@ impl Decoder {
                 len
             }
             Reading::Pairs(partial) if partial.pairs_left > 0 => {
-                let Some(len) = partial.read_pair(bytes, self.packs)? else { return Ok(None) };
+                let Some(len) = partial.read_pair(bytes, self.packs, self.skim.as_deref_mut())? else {
+                    return Ok(None);
+                };
                 len
             }
             Reading::Pairs(_) => return self.read_checksum(bytes),
@@ -461,6 +470,7 @@ fn read_prefix(bytes: &[u8]) -> Result<Option<(Level, usize)>, NotASnapshot> {
         1 => Level::One,
         2 => Level::Two,
         3 => Level::Three,
+        4 => Level::Four,
         newer => return Err(NotASnapshot::Newer(newer)),
     };
     Ok(Some((level, len as usize)))
@@ -473,11 +483,13 @@ fn read_head(bytes: &[u8]) -> Result<Option<(usize, Partial)>, NotASnapshot> {
     let (head, after) = postcard::take_from_bytes::<Head>(head).map_err(|_| NotASnapshot::Malformed)?;
     let (timing, after) = match level {
         Level::One => (Timing { time: 0, leases: Vec::new() }, after),
-        Level::Two | Level::Three => postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?,
+        Level::Two | Level::Three | Level::Four => {
+            postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?
+        }
     };
     let (deletions, after) = match level {
         Level::One | Level::Two => (None, after),
-        Level::Three => {
+        Level::Three | Level::Four => {
             let (deletions, after) = postcard::take_from_bytes(after).map_err(|_| NotASnapshot::Malformed)?;
             (Some(deletions), after)
         }
@@ -554,7 +566,12 @@ impl Partial {
     }
 
     /// Decodes a pair, if it is complete. Key and value of a loose pair share one new allocation.
-    fn read_pair(&mut self, bytes: &[u8], packs: bool) -> Result<Option<usize>, NotASnapshot> {
+    fn read_pair(
+        &mut self,
+        bytes: &[u8],
+        packs: bool,
+        skim: Option<&mut Skim>,
+    ) -> Result<Option<usize>, NotASnapshot> {
         let Some((head, rest)) = bytes.split_first_chunk() else { return Ok(None) };
         let (key_len, value_len, revision) = read_pair_head(head);
         let both = key_len.checked_add(value_len).ok_or(NotASnapshot::Malformed)?;
@@ -566,22 +583,34 @@ impl Partial {
         self.pair_bytes += state_bytes::of_pair(key_len, value_len);
         self.large_pairs += usize::from(!is_small(key_len, value_len));
         self.pairs_left -= 1;
-        let is_in_order = if packs && is_small(key_len, value_len) {
+        let is_valid = match skim {
+            None => self.keep(pair, key_len, revision, expiry, packs),
+            Some(skim) => skim.take(key, value, expiry, &mut self.expiries),
+        };
+        if !is_valid || revision > self.last.index.0 {
+            return Err(NotASnapshot::Malformed);
+        }
+        Ok(Some(PAIR_HEADER_BYTES + both + expiry_len))
+    }
+
+    /// Adds a pair to the state. Returns `false` if it is out of order, or its lease does not exist or is full.
+    fn keep(
+        &mut self,
+        pair: &[u8],
+        key_len: usize,
+        revision: u64,
+        expiry: Option<KeyExpiry>,
+        packs: bool,
+    ) -> bool {
+        let (key, value) = pair.split_at(key_len);
+        let is_in_order = if packs && is_small(key_len, value.len()) {
             self.map.push(key, Slot::Packed { number: revision, bytes: value })
         } else {
             let mut key = compact(&[pair]);
             let value = &Versioned { value: key.split_off(key_len), revision };
             self.map.push(&key, Slot::Loose { key: &key, value })
         };
-        if !is_in_order || revision > self.last.index.0 {
-            return Err(NotASnapshot::Malformed);
-        }
-        if let Some(expiry) = expiry
-            && !self.expiries.push(key, expiry)
-        {
-            return Err(NotASnapshot::Malformed);
-        }
-        Ok(Some(PAIR_HEADER_BYTES + both + expiry_len))
+        is_in_order && expiry.is_none_or(|expiry| self.expiries.push(key, expiry))
     }
 
     fn finish(self) -> Result<Snapshot, NotASnapshot> {

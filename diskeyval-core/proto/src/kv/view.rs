@@ -138,6 +138,11 @@ impl View {
         self.map.prefetch(keys);
     }
 
+    /// Loads the expiry of these keys into the CPU cache.
+    pub(crate) fn prefetch_expiries<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) {
+        self.expiries.prefetch(keys);
+    }
+
     /// Returns `true` if a key ends with a lease.
     pub(crate) fn has_lease(&self, key: &[u8]) -> bool {
         matches!(self.expiries.get(key), Some(super::expiries::KeyExpiry::With(_)))

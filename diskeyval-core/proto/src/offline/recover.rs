@@ -10,6 +10,9 @@
 //!    the node then completes. See `store/salvage.rs`.
 //! 3. The new state has another incarnation and belongs to another cluster, so the members of the former one
 //!    do not count it.
+//!
+//! Quarantine comes after the new state, or a crash would leave nothing. A copy of the directory would not
+//! do, since two directories cannot be swapped atomically everywhere.
 
 use alloc::boxed::Box;
 use alloc::string::{String, ToString};
@@ -52,8 +55,8 @@ impl fmt::Display for NoRecovery {
                 left_out.iter().try_for_each(|damage| write!(f, "; {damage}"))
             }
             NoRecovery::Full => f.write_str(
-                "there is no room for the state that the node is to go on from, or too many files are open, and nothing was \
-                 changed: make room, or raise `ulimit -n`",
+                "there is no room for the state that the node is to go on from, or too many files are open, \
+                 and nothing was changed: make room, or raise `ulimit -n`",
             ),
             NoRecovery::Storage(fault) => fault.fmt(f),
         }
@@ -75,7 +78,8 @@ impl From<Unverified> for NoRecovery {
                 nothing("there is no file of a node in this directory: check the path", Vec::new())
             }
             Unverified::GivenUp => nothing(
-                "this storage was given up before: start its node, which goes on with that, or says what is wrong with it",
+                "this storage was given up before: start its node, which goes on with that, or says what is \
+                 wrong with it",
                 Vec::new(),
             ),
             Unverified::Full => NoRecovery::Full,

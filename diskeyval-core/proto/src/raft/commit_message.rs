@@ -12,6 +12,8 @@
 //! A commit message has no `prev`, so it is safe only for acknowledged entries: beyond those, the follower might commit entries of
 //! another leader. An empty append is safe, since its check of `prev` proves that the logs match. But it costs a reply, and the
 //! acknowledgement is usually about to arrive, so it is always postponed.
+//!
+//! A follower gets neither message for entries that it has committed by itself (`shared_commit.rs`).
 
 use core::time::Duration;
 
@@ -42,6 +44,7 @@ impl Leader {
         let mut is_postponed = false;
         for (peer, follower) in &mut self.followers {
             let progress = &mut follower.progress;
+            progress.note_shared_commit(common.commit);
             if !follower.linked || progress.sent_commit >= common.commit {
                 continue;
             }

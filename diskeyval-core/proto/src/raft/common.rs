@@ -10,6 +10,7 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::config::Settings;
 use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::raft::Raft;
@@ -21,6 +22,7 @@ use crate::raft::message::{DurableMessage, LeaderMessage, Outgoing};
 use crate::raft::patience::Patience;
 use crate::raft::read_index::Requester;
 use crate::raft::settings::RaftSettings;
+use crate::raft::shared_commit::Durables;
 use crate::raft::snapshot::{Base, SnapshotMessage};
 use crate::raft::state_hash::Checkpoints;
 use crate::raft::transfer::{Preference, TransferError};
@@ -29,9 +31,7 @@ pub(super) use crate::store::Record;
 use crate::store::gate::{Durable, Gate, Receipt};
 use crate::store::{Opening, Recalled, Storage};
 use crate::types::Instant;
-use crate::types::{
-    Entry, EntryId, Fault, Incarnation, Index, Metrics, NodeId, Payload, Settings, StorageKind, Term,
-};
+use crate::types::{Entry, EntryId, Fault, Incarnation, Index, Metrics, NodeId, Payload, StorageKind, Term};
 
 /// The state of a node that outlasts its changes of role.
 #[derive(Clone, Debug, Hash)]
@@ -54,6 +54,8 @@ pub(super) struct Common {
     pub(super) known: KnownMembers,
     /// The highest index that is known to be committed. It never decreases.
     pub(super) commit: Index,
+    /// What a follower of three commits by itself (`shared_commit.rs`).
+    pub(super) durables: Durables,
     /// The leader of the current term, if this node knows it. A leader has its own id here.
     pub(super) leader: Option<NodeId>,
     pub(super) election: ElectionState,
@@ -191,6 +193,7 @@ impl Common {
             },
             known: KnownMembers::new(settings),
             commit: Index(0),
+            durables: Durables::default(),
             leader: None,
             election: ElectionState {
                 leader_incarnation: None,
@@ -255,6 +258,7 @@ impl Common {
         debug_assert!(term > self.term, "only a later term frees the vote");
         self.term = term;
         self.vote.candidate = None;
+        self.durables.forget();
         if self.storage() == StorageKind::Disk && is(Mutant::TermNotStored) {
             return;
         }
@@ -372,6 +376,7 @@ impl Common {
         debug_assert!(self.commit <= self.log.last().index, "truncation keeps all committed entries");
         // A pending acknowledgement may include removed entries.
         self.outbox.pending_ack = self.outbox.pending_ack.map(|matched| matched.min(index));
+        self.durables.forget();
         if self.storage() == StorageKind::Disk && is(Mutant::TruncationNotStored) {
             return;
         }

@@ -4,10 +4,11 @@
 
 use alloc::vec::Vec;
 
+use crate::config::Settings;
 use crate::mutants::mutate;
 use crate::raft::common::Common;
 use crate::small::{SmallMap, SmallSort};
-use crate::types::{Address, Configuration, EntryId, Index, Membership, NodeId, Settings};
+use crate::types::{Address, Configuration, EntryId, Index, Membership, NodeId};
 
 /// The members of the cluster, according to the log and the options, and their addresses.
 #[derive(Clone, Debug, Hash)]

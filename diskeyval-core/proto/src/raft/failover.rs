@@ -14,6 +14,9 @@
 //!    made long.
 //!
 //! A released node stays a follower of its leader until a majority is released, too. So a single broken link changes nothing else.
+//!
+//! Forgetting the leader instead would also relax the rules for accepted senders, and would report a lost
+//! leader for each broken connection.
 
 use core::cmp::Reverse;
 use core::time::Duration;

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::{Role, Transition};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
-use crate::raft::message::{Append, DurableMessage, Heartbeat, LeaderMessage, VoteRequest};
+use crate::raft::message::{Append, DurableMessage, Heartbeat, LeaderMessage, VoteRequest, has_stored};
 use crate::raft::snapshot::SnapshotMessage;
 use crate::types::{
     CloseReason, ClusterId, Entry, EntryId, Fault, Incarnation, Index, NodeId, Payload, Term,
@@ -41,7 +41,12 @@ pub(super) fn check_leader_message(
         LeaderMessage::Append(append) => append.configuration,
         LeaderMessage::Heartbeat(heartbeat) => heartbeat.configuration,
         LeaderMessage::Snapshot(chunk) => chunk.configuration,
-        LeaderMessage::Commit { .. } | LeaderMessage::TimeoutNow { .. } => EntryId::default(),
+        LeaderMessage::Stored { .. } if !has_stored(common.peers.versions.get(from)) => {
+            return Err(CloseReason::Malformed);
+        }
+        LeaderMessage::Commit { .. } | LeaderMessage::Stored { .. } | LeaderMessage::TimeoutNow { .. } => {
+            EntryId::default()
+        }
         // Only a damaged node receives reset permissions, and this node does not present itself as one.
         LeaderMessage::Offer { .. } => return Err(CloseReason::OutOfPlace),
     };
@@ -98,6 +103,7 @@ pub(super) fn receive_leader_message(
             common.note_leader_commit(append.commit);
         }
         LeaderMessage::Commit { commit, .. } => common.raise_commit(commit),
+        LeaderMessage::Stored { index, .. } => common.on_leader_stored(index),
         LeaderMessage::Heartbeat(heartbeat) => confirm_heartbeat(common, from, &heartbeat),
         LeaderMessage::TimeoutNow { .. } => return Some(Transition::Campaign(true)),
         // The engine assembles the snapshot, because it has the state.
@@ -310,10 +316,11 @@ fn reply(common: &mut Common, from: &NodeId, request: &VoteRequest, granted: boo
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::Config;
     use crate::prng::{Prng, Seed};
     use crate::raft::message::Outgoing;
     use crate::raft::{Raft, Received};
-    use crate::types::{Config, Instant, Term};
+    use crate::types::{Instant, Term};
     use core::time::Duration;
 
     fn voter() -> Raft {

@@ -43,6 +43,10 @@ pub(super) struct Leader {
     pub(super) own_matched: Index,
     /// The last own entry that is durable or waits for the disk. `own_matched` catches up with it as writes become durable.
     own_pending: Index,
+    /// The last entry that a follower may commit by itself (`shared_commit.rs`). It never decreases.
+    pub(super) vouched: Index,
+    /// The engine's limits leave room for a further write, even if no entry is applied before it.
+    pub(super) has_headroom: bool,
     /// The index of the first entry of this term. Until it is committed, no read is answered and no member is
     /// admitted.
     pub(super) first_index: Index,
@@ -107,6 +111,8 @@ impl Leader {
             followers: SmallMap::new(),
             own_matched: Index(0),
             own_pending: Index(0),
+            vouched: Index(0),
+            has_headroom: false,
             first_index: common.log.last().index.next(),
             heartbeat_at: common.now + common.settings.heartbeat,
             commit_at_heartbeat: common.commit,
@@ -192,11 +198,15 @@ impl Leader {
             }
             let progress = &mut follower.progress;
             progress.sent_round = progress.sent_round.max(round);
+            progress.quickness.on_heartbeat_sent(common.now);
             // Beyond `matched`, the follower may have entries of another leader, which it must not commit.
             let commit = common.commit.min(progress.matched);
             mutate!(commit, HeartbeatCommitUnclamped => common.commit);
             progress.sent_commit = progress.sent_commit.max(commit);
-            debug_assert!(progress.sent_commit <= common.commit, "no follower is ahead of the commit index");
+            debug_assert!(
+                progress.sent_commit <= common.commit,
+                "only what is committed here was sent as committed"
+            );
             common.metrics.append_entries_sent += 1;
             let heartbeat = Heartbeat {
                 term: common.term,
@@ -247,6 +257,9 @@ impl Leader {
         if changes_members {
             self.lost_entries.forget_former_members(common.configuration());
             self.track_linked_members(common);
+            if self.vouched > common.commit && is(Mutant::ChangeForgetsVouched) {
+                self.vouched = Index(0);
+            }
         }
         index
     }
@@ -311,6 +324,7 @@ impl Leader {
             // The reply to a heartbeat.
             DurableMessage::Confirmed { round, compared, .. } => {
                 progress.on_round_confirmed(round);
+                progress.quickness.on_heartbeat_answered(common.now);
                 if let Some((at, hash)) = compared {
                     self.record_state_hash(common, from, incarnation, at, hash);
                 }
@@ -332,7 +346,7 @@ impl Leader {
     }
 
     /// Does what the inputs of this turn have made possible: commits, changes members, answers reads,
-    /// replicates, and completes a leadership transfer.
+    /// replicates, vouches, and completes a leadership transfer.
     pub(super) fn settle(&mut self, common: &mut Common) {
         self.commit(common);
         // During a leadership transfer, the successor would have to catch up with the new entries, too.
@@ -341,6 +355,7 @@ impl Leader {
         }
         self.confirm_reads(common);
         self.replicate(common);
+        self.vouch(common);
         self.finish_transfer(common);
     }
 

@@ -9,8 +9,10 @@
 //!    has no such entry and replaces it.
 //! 3. Once the entry is applied, older programs are refused in the handshake.
 //!
-//! Every program that can link to this one understands the levels up to [`Level::SHARED`], so those pass at once. This release has no
-//! higher one.
+//! Every program that can link to this one understands the levels up to [`Level::SHARED`], so those pass at once.
+//!
+//! A membership change does not close the gate. The latest configuration counts, with both halves of a joint one: every log that has
+//! the new entry also has that configuration. A node that joins later falls under rule 2.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -26,8 +28,6 @@ use crate::types::{Configuration, Level, NodeId, Seat};
 pub(crate) enum LevelError {
     /// The leader is new, or has not committed an entry of its own term.
     NotEstablished,
-    /// The members are changing.
-    MembersChange,
     /// These members run an older program, and these are not linked and may run one.
     Members { old: Vec<NodeId>, unlinked: Vec<NodeId> },
 }
@@ -36,7 +36,6 @@ impl fmt::Display for LevelError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (old, unlinked) = match self {
             LevelError::NotEstablished => return f.write_str("there is a new leader, which will know soon"),
-            LevelError::MembersChange => return f.write_str("a membership change is in progress"),
             LevelError::Members { old, unlinked } => (old, unlinked),
         };
         let mut separator = "";
@@ -68,12 +67,9 @@ impl Leader {
         if !self.is_established(common) {
             return Err(LevelError::NotEstablished);
         }
-        let Configuration::Seats(entry, members) = common.configuration() else {
+        let Configuration::Seats(_, members) = common.configuration() else {
             return Err(LevelError::NotEstablished);
         };
-        if members.is_joint() || entry.index > common.commit || self.change.is_some() {
-            return Err(LevelError::MembersChange);
-        }
         let is_linked =
             |seat: &Seat| seat.bound.is_some() && common.peers.links.get(&seat.id) == seat.bound.as_ref();
         // If a member has gone back to an older program meanwhile, the others have to commit the entry without that member.

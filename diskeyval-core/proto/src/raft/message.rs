@@ -11,6 +11,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{ClusterId, Entry, EntryId, Index, Term};
 
+/// The first protocol version that has [`LeaderMessage::Stored`].
+const STORED_SINCE: u16 = 7;
+
+/// Returns `true` if a link of this protocol version may carry [`LeaderMessage::Stored`].
+pub(super) fn has_stored(version: Option<&u16>) -> bool {
+    version.is_some_and(|version| *version >= STORED_SINCE)
+}
+
 /// A message that only a leader sends. It need not wait for the disk.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum LeaderMessage {
@@ -26,6 +34,8 @@ pub(crate) enum LeaderMessage {
     Snapshot(SnapshotChunk),
     /// Reset permission for a damaged node: a majority without it holds all committed entries.
     Offer { term: Term },
+    /// My log is durable up to this index, and you and I are a majority (`shared_commit.rs`).
+    Stored { term: Term, index: Index },
 }
 
 /// The header of an append message. The entries follow it.
@@ -162,7 +172,8 @@ impl LeaderMessage {
             LeaderMessage::Snapshot(chunk) => chunk.term,
             LeaderMessage::Commit { term, .. }
             | LeaderMessage::TimeoutNow { term }
-            | LeaderMessage::Offer { term } => *term,
+            | LeaderMessage::Offer { term }
+            | LeaderMessage::Stored { term, .. } => *term,
         }
     }
 }

@@ -38,6 +38,7 @@ mod overdue_appends;
 mod pacing;
 mod patience;
 mod progress;
+mod quickness;
 mod quorum;
 mod read_index;
 mod replication;
@@ -46,6 +47,7 @@ mod room;
 mod seats;
 mod segments;
 mod settings;
+mod shared_commit;
 mod snapshot;
 mod snapshot_progress;
 mod state_hash;
@@ -59,12 +61,13 @@ mod waiting_followers;
 
 use bytes::Bytes;
 
+use crate::config::Settings;
 use crate::kv::Checkpoint;
 use crate::mutants::{Mutant, is, mutate};
 use crate::prng::Prng;
 use crate::types::{
     Address, CloseReason, Deadline, EntryId, Fault, Incarnation, Index, Instant, NodeId, Payload, RaftRole,
-    Settings, Term, Timer,
+    Term, Timer,
 };
 
 use candidate::Candidate;
@@ -452,6 +455,9 @@ impl Raft {
             let next = match (claim, &mut self.role) {
                 (Claim::ToPeer(to, incarnation, _), _) if self.common.is_replaced(&to, incarnation) => None,
                 (Claim::ToPeer(to, _, message), _) => {
+                    if let DurableMessage::Appended { term, matched } = message {
+                        self.common.on_ack_durable(term, matched);
+                    }
                     self.common.send(to, Outgoing::DurableMessage(message));
                     None
                 }
@@ -525,6 +531,7 @@ impl Raft {
                 (Role::Candidate(candidate), next)
             }
             Transition::Campaign(handed_over) => {
+                common.end_silence_of_quorum();
                 (Role::Candidate(Candidate::campaign(common, handed_over)), None)
             }
             Transition::Lead => {

@@ -28,8 +28,9 @@ use core::time::Duration;
 
 use super::common::Common;
 use super::{Raft, Role};
+use crate::config::Settings;
 use crate::mutants::mutate;
-use crate::types::{Instant, Settings, Term, millis};
+use crate::types::{Instant, Term, millis};
 
 /// The patience is this multiple of the longest delay.
 const DELAY_FACTOR: u32 = 3;
@@ -172,6 +173,15 @@ impl Common {
     pub(super) fn measure_leader_silence(&mut self) {
         let previous_contact = self.patience.last_leader_contact.replace(self.now);
         self.record_silence(previous_contact);
+    }
+
+    /// Records the silence for which this node gave up its leadership, now that a majority answers its pre-vote.
+    /// Its vote requests wait in the same queue, so without more patience, it would give up each term before
+    /// the votes arrive.
+    pub(super) fn end_silence_of_quorum(&mut self) {
+        let silent_since = self.patience.lost_quorum_at;
+        mutate!(silent_since, FormerLeaderOutrunsItsVotes => None);
+        self.record_silence(silent_since);
     }
 
     /// Records a silence that ends now: of the leader, or of a voter that this node leads. It counts only

@@ -4,6 +4,7 @@ use alloc::collections::VecDeque;
 
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::lag::Lag;
+use crate::raft::quickness::Quickness;
 use crate::types::{EntryId, Incarnation, Index, Instant};
 
 /// The replication state of a follower.
@@ -16,8 +17,12 @@ pub(crate) struct Progress {
     pub(crate) replication: Replication,
     /// Whether the follower keeps up with the log.
     pub(super) lag: Lag,
-    /// The highest commit index that was sent.
+    /// Whether its disk is quick, compared with the link.
+    pub(super) quickness: Quickness,
+    /// The highest commit index that was sent, or that the follower has reached by itself.
     pub(crate) sent_commit: Index,
+    /// The highest vouched index that was sent (`shared_commit.rs`).
+    pub(super) sent_stored: Index,
     /// The follower waits until this entry is committed.
     pub(crate) awaited: Index,
     /// The last commit did not need this follower (`pacing.rs`).
@@ -81,7 +86,9 @@ impl Progress {
             matched,
             replication: Replication::Probe { next, asked: None },
             lag: Lag::default(),
+            quickness: Quickness::default(),
             sent_commit: Index(0),
+            sent_stored: Index(0),
             awaited: Index(0),
             is_spare: false,
             held_until: None,
@@ -144,6 +151,7 @@ impl Progress {
     pub(crate) fn on_appended(&mut self, matched: Index, base: Index, now: Instant) -> bool {
         let has_advanced = matched > self.matched;
         self.matched = self.matched.max(matched);
+        self.quickness.on_appended(self.matched, now);
         match &mut self.replication {
             // The follower may have received the entries from a previous leader as well.
             Replication::Snapshot { .. } if self.matched >= base => {

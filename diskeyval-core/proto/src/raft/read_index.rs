@@ -3,7 +3,7 @@
 //!
 //! 1. The number of a round is unique within a process run, across terms.
 //! 2. A round starts after the reads that it serves were requested, and after an entry of the leader's term
-//!    is committed. Its index is the commit index at that time.
+//!    is committed. Its index is the last entry that any node may have committed by then (`shared_commit.rs`).
 //! 3. A confirmation counts only in the term and on the link of its round. It counts for all earlier rounds, too.
 //! 4. If the leader and the follower that asks are a majority, the question is the confirmation, and there is no round. A follower asks
 //!    only the leader of its present term, and after its reads were requested. So neither of the two had a later term by then.
@@ -19,9 +19,9 @@ use crate::raft::leader::Leader;
 use crate::raft::quorum::{nearly_reached, reached};
 use crate::types::{Index, Instant, NodeId};
 
-/// The longest time that reads wait for the answer to an earlier round or request, so that many share the
-/// next one. Where nodes are far apart, several rounds are open at once, and no read takes two round trips.
-pub(crate) const READ_GATHERING: Duration = Duration::from_millis(4);
+/// How long reads wait for the answer to an earlier round or request, so that many share the next one. Where an answer takes
+/// longer, several are open at once, and no read takes two round trips.
+pub(crate) const READ_GATHERING: Duration = Duration::from_micros(500);
 
 /// The origin of a request to the leader.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -60,7 +60,7 @@ pub(super) struct Rounds {
 #[derive(Clone, Debug, Hash)]
 struct Round {
     number: u64,
-    /// The read index: the commit index at the start of the round.
+    /// The read index, as of the start of the round.
     index: Index,
     began: Instant,
     requesters: Vec<Requester>,
@@ -160,7 +160,9 @@ impl Leader {
         if self.rounds.is_due(common.now) {
             let round = common.next_round();
             common.metrics.read_rounds += 1;
-            self.rounds.begin(round, common.commit, common.now);
+            let index = self.possibly_committed(common);
+            mutate!(index, RoundIgnoresVouched => common.commit);
+            self.rounds.begin(round, index, common.now);
             self.send_heartbeats(common, round);
         }
         if let Some(round) = self.confirmed_round(common) {
@@ -208,7 +210,9 @@ impl Leader {
         if common.answers.reads.len() < MAX_REQUESTERS
             && matches!(&requester, Requester::Peer(peer, _) if self.is_confirmed_by(common, peer))
         {
-            common.answers.reads.push((requester, Some(common.commit)));
+            let index = self.possibly_committed(common);
+            mutate!(index, QuestionIgnoresVouched => common.commit);
+            common.answers.reads.push((requester, Some(index)));
             return Ok(());
         }
         self.rounds.ask(requester)

@@ -2,6 +2,7 @@
 //!
 //! `progress.rs` has the state of each follower, and `pacing.rs` decides which followers may wait.
 
+use crate::config::MAX_BATCH;
 use crate::mutants::{mutate, want_small_batches};
 use crate::raft::common::Common;
 use crate::raft::leader::Leader;
@@ -9,7 +10,7 @@ use crate::raft::message::{Append, AppendHeader, LeaderMessage, Outgoing};
 use crate::raft::progress::{InFlight, Progress, Replication};
 use crate::raft::waiting_followers::is_waiting_for_commit;
 use crate::types::entry::{MAX_BATCH_ENTRIES, count_fitting_batch};
-use crate::types::{ClusterId, EntryId, Index, MAX_BATCH, earlier};
+use crate::types::{ClusterId, EntryId, Index, earlier};
 
 impl Leader {
     /// Sends each linked follower the entries that it lacks, as far as its window and pacing allow, and then
@@ -106,13 +107,14 @@ fn take_next_append(
         }
         Replication::Snapshot { .. } => {}
     }
+    progress.quickness.on_append_sent(sent_up_to, common.now);
     progress.sent_commit = progress.sent_commit.max(header.commit.min(sent_up_to));
     Some((header.after(prev), entry_count))
 }
 
 /// Returns `true` if a follower with this many unacknowledged bytes may get another append.
 #[inline]
-fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
+pub(super) fn is_window_open(common: &Common, in_flight_bytes: usize) -> bool {
     let is_open = in_flight_bytes < common.settings.append_window;
     mutate!(is_open, AppendWindowIgnored => true);
     is_open

@@ -2,7 +2,7 @@
 //!
 //! 1. A damaged member is no follower: it gets no entries, and its earlier acknowledgements do not count.
 //! 2. The leader permits a reset only while a majority without that member is linked and holds all
-//!    committed entries, and no membership change is in progress. Otherwise the damaged files may contain
+//!    entries that any node may have committed, and no membership change is in progress. Otherwise the damaged files may contain
 //!    the only copy.
 //! 3. After the reset, the member is admitted like any new incarnation; see `seats.rs`.
 
@@ -68,14 +68,16 @@ impl Leader {
         }
     }
 
-    /// Returns `true` if a majority of admitted, linked voters holds all committed entries, without this
+    /// Returns `true` if a majority of admitted, linked voters holds all that any node may have committed, without this
     /// member.
     fn holds_everything_without(&self, common: &Common, member: &NodeId) -> bool {
+        let committed = self.possibly_committed(common);
+        mutate!(committed, ResetIgnoresVouched => common.commit);
         let holds_committed = |id: &NodeId| match self.follower(id) {
             _ if id == member => false,
-            _ if *id == common.id => self.own_matched >= common.commit,
+            _ if *id == common.id => self.own_matched >= committed,
             Some(Follower { linked: true, progress }) => {
-                progress.matched >= common.commit
+                progress.matched >= committed
                     && common.configuration().is_admitted_voter(id, progress.incarnation)
             }
             Some(_) | None => false,

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use crate::types::Settings;
+use crate::config::Settings;
 
 #[derive(Clone, Debug, Hash)]
 pub(super) struct RaftSettings {

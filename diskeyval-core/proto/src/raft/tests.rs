@@ -1,9 +1,10 @@
 //! Messages of peers to the leader of a three-node cluster.
 
 use super::*;
+use crate::config::{Config, Limits};
 use crate::prng::Seed;
 use crate::types::entry::MAX_BATCH_ENTRIES;
-use crate::types::{ClusterId, Config, Entry, EntryId, Genesis, Limits, Membership, Seat, StorageKind};
+use crate::types::{ClusterId, Entry, EntryId, Genesis, Membership, Seat, StorageKind};
 use core::time::Duration;
 
 use bytes::Bytes;

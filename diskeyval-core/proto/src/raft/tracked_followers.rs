@@ -8,7 +8,7 @@
 
 use alloc::vec::Vec;
 
-use crate::mutants::mutate;
+use crate::mutants::{Mutant, is, mutate};
 use crate::raft::common::Common;
 use crate::raft::leader::{Follower, Leader};
 use crate::raft::progress::Progress;
@@ -36,6 +36,9 @@ impl Leader {
     /// Does nothing for a node that is no member, has lost entries, or runs a release that cannot read this log.
     pub(super) fn link_up(&mut self, common: &Common, peer: &NodeId, incarnation: Incarnation) {
         self.seats_checked_for = None;
+        if self.vouched > common.commit && is(Mutant::RelinkForgetsVouched) {
+            self.vouched = Index(0);
+        }
         let configuration = common.configuration();
         let previous = self.remove_follower(peer);
         let has_lost_entries = self.lost_entries.contains(peer, incarnation);

@@ -4,7 +4,7 @@
 //! A follower is waiting in four cases:
 //!
 //! 1. The follower has forwarded a write, and has not yet been told that the write is committed.
-//! 2. A read of the follower is answered in this turn.
+//! 2. A read of the follower is answered in this turn, or its read index was not committed when it was answered.
 //! 3. The log has an entry that changes members or sessions, or begins a term, and the follower has not yet been told
 //!    that this entry is committed.
 //! 4. The application on the follower watches for changes.

@@ -35,7 +35,8 @@ impl Hash {
         self.bytes(format!("{value:?}").as_bytes())
     }
 
-    /// Views, pages and backups count by their revision: they may be large. A status has no influence on anything.
+    /// Views, pages and backups count by their revision: they may be large. A status has no influence on
+    /// anything.
     fn answer(self, answer: &Answer) -> Hash {
         match answer {
             Answer::Written(Ok(Outcome::Set { revision })) => self.number(*revision),

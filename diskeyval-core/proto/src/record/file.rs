@@ -64,7 +64,8 @@ impl Format {
             }
             Some(_) if version == self.version() => return Ok(()),
             Some(_) => format!(
-                "it has version {version}, and this program reads version {}: use the program that has written it",
+                "it has version {version}, and this program reads version {}: use the program that has \
+                 written it",
                 self.version()
             ),
         };

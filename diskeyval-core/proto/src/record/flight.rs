@@ -1,13 +1,15 @@
 //! The flight recorder: what a node did lately, without keys and values.
 //!
-//! It has two rings. The detail ring gets every message, request and disk operation, and covers seconds under full load. The
-//! history ring gets rare events: roles, votes, links, statuses, and slow operations. It covers about an hour.
+//! It has two rings. The detail ring gets every message, request and disk operation, and covers seconds under
+//! full load. The history ring gets rare events: roles, votes, links, statuses, and slow operations. It
+//! covers about an hour.
 //!
-//! A note names the other node of a message by one byte. After 256 nodes, a new one takes the number of the node that has been gone
-//! for longest, and the rings drop what is as old as the last message of that node.
+//! A note names the other node of a message by one byte. After 256 nodes, a new one takes the number of the
+//! node that has been gone for longest, and the rings drop what is as old as the last message of that node.
 //!
-//! No note has a hash of keys or values either, not even a salted one: a reader could test guesses against it. XXH3 hides no salt
-//! from a reader who knows one key, and equal hashes would show which requests have that key.
+//! No note has a hash of keys or values either, not even a salted one: a reader could test guesses against
+//! it. XXH3 hides no salt from a reader who knows one key, and equal hashes would show which requests have
+//! that key.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -24,6 +26,7 @@ use super::recording::{FlightRecording, RUNS_ON, Run};
 use super::ring::Ring;
 use super::timing::{DiskTimer, PendingRequests, RequestStart, verdict};
 use super::{Message, Micros, Note, Recorder, RequestKind, StatusNote, Verdict, micros};
+use crate::config::Settings;
 use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{Answer, Effect, Event, Input};
@@ -31,7 +34,7 @@ use crate::prng::Seed;
 use crate::raft::{DurableMessage, LeaderMessage, Received};
 use crate::small::SmallMap;
 use crate::transport::{ClientMessage, ClientTag, Failure, Frame};
-use crate::types::{Instant, NodeId, RaftRole, Settings, Status, Term};
+use crate::types::{Instant, NodeId, RaftRole, Status, Term};
 
 /// The time between two statuses, and the minimum after a change.
 const STATUS_INTERVAL: Micros = 1_000_000;
@@ -69,8 +72,8 @@ impl fmt::Display for Alarm {
     }
 }
 
-/// Keeps the latest turns of a node in bounded memory. Its driver takes a turn at [`deadline`](FlightRecorder::deadline) at the
-/// latest.
+/// Keeps the latest turns of a node in bounded memory. Its driver takes a turn at
+/// [`deadline`](FlightRecorder::deadline) at the latest.
 #[derive(Clone, Debug)]
 pub struct FlightRecorder {
     run: Run,
@@ -169,8 +172,8 @@ impl FlightRecorder {
         })
     }
 
-    /// Returns when the next turn is due: after two heartbeat intervals, which a healthy node never waits. A turn that comes much
-    /// later shows that the process could not run.
+    /// Returns when the next turn is due: after two heartbeat intervals, which a healthy node never waits. A
+    /// turn that comes much later shows that the process could not run.
     pub fn deadline(&self) -> Instant {
         Instant::from_nanos((self.rings.now + 2 * self.run.heartbeat).saturating_mul(1000))
     }
@@ -238,7 +241,8 @@ impl FlightRecorder {
         u8::try_from(index).ok().map(Remote::Node)
     }
 
-    /// Gives a node the index of the peer that has been gone for longest. Returns `None` if all peers are connected.
+    /// Gives a node the index of the peer that has been gone for longest. Returns `None` if all peers are
+    /// connected.
     #[cold]
     fn replace_oldest_peer(&mut self, node: &NodeId) -> Option<usize> {
         let mut is_connected = alloc::vec![false; self.peers.len()];
@@ -421,8 +425,8 @@ impl Rings {
         self.history.push(self.now, note);
     }
 
-    /// Notes an operation that took time. Of several slow operations in one second, the history gets only those that are much
-    /// slower than the previous one.
+    /// Notes an operation that took time. Of several slow operations in one second, the history gets only
+    /// those that are much slower than the previous one.
     fn push_timed(&mut self, kind: Timed, took: Micros, note: &Note) {
         let (at, slowest) = self.slowest[kind as usize];
         if took >= SLOW && (took > slowest + slowest / 4 || self.now - at >= STATUS_INTERVAL) {

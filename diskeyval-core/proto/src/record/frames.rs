@@ -26,7 +26,8 @@ pub(super) struct FrameHead<'b> {
     pub(super) head: &'b [u8],
     /// The size of the whole body.
     pub(super) size: usize,
-    /// An id that is equal at both ends of a connection. It depends on the first message, and on the position in the stream.
+    /// An id that is equal at both ends of a connection. It depends on the first message, and on the position
+    /// in the stream.
     pub(super) id: u64,
 }
 

@@ -7,10 +7,11 @@ use super::digest::Digest;
 use super::file::Format;
 use super::inputs::{Record, Start};
 use super::{Recorder, pack, put};
+use crate::config::Settings;
 use crate::engine::Engine;
 use crate::io::{Effect, Input};
 use crate::prng::Seed;
-use crate::types::{Instant, Settings};
+use crate::types::Instant;
 
 /// Encodes the turns of an engine. Its driver [takes](FullRecorder::take) the bytes from time to time.
 #[derive(Clone, Debug)]
@@ -21,7 +22,8 @@ pub struct FullRecorder {
 }
 
 impl FullRecorder {
-    /// Creates the recorder for an engine with these settings and this seed. Also returns the first bytes of its file.
+    /// Creates the recorder for an engine with these settings and this seed. Also returns the first bytes of
+    /// its file.
     pub fn new(settings: &Settings, seed: &Seed) -> (FullRecorder, Vec<u8>) {
         let start = Start { program: settings.version.to_string(), seed: seed.0, settings: settings.clone() };
         let (mut plain, mut file) = (Vec::new(), Format::Full.start());

@@ -1,5 +1,5 @@
-//! The records of a full recording. These types are the format, with those that they contain: a change needs a new
-//! [`FULL_VERSION`](super::FULL_VERSION).
+//! The records of a full recording. These types are the format, with those that they contain: a change needs
+//! a new [`FULL_VERSION`](super::FULL_VERSION).
 //!
 //! ```text
 //! recording = Start (Turn input* Effects)* End?
@@ -15,13 +15,13 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::digest::Digest;
+use crate::config::{ClientAccess, Limits, Settings};
 use crate::identity::Identity;
 use crate::io::{DiskDone, DiskError, Input, LockEntry, Origin, Read, Request};
 use crate::kv::{Backup, BackupReader, BackupStream, JournalScope, Scan};
 use crate::types::{
-    Address, Batch, BatchParts, ChainLink, ClientAccess, CloseReason, ClusterId, Command, ConnId, DialError,
-    DialId, KeyRange, Limits, MemberChange, NodeId, OpId, Placeholder, Position, Settings, StorageKind,
-    Ticket,
+    Address, Batch, BatchParts, ChainLink, CloseReason, ClusterId, Command, ConnId, DialError, DialId,
+    KeyRange, MemberChange, NodeId, OpId, Placeholder, Position, RangeQuery, StorageKind, Ticket,
 };
 
 /// One record. For writing, it borrows from the input.
@@ -89,6 +89,7 @@ pub(super) enum RecordedRequest<'i> {
     OwnAddress(Option<Address>),
     Init,
     InitFrom(Vec<Bytes>),
+    LookUpRanges(Vec<Bytes>, Vec<RangeQuery>, Read),
 }
 
 fn chunks_of(backup: &Backup) -> Vec<Bytes> {
@@ -173,7 +174,8 @@ impl<'i> RecordedRequest<'i> {
             Request::View => RecordedRequest::View,
             Request::ViewWith { read } => RecordedRequest::ViewWith(*read),
             Request::ViewOf { range, read } => RecordedRequest::ViewOf(Cow::Borrowed(range), *read),
-            // A later page brings its own state along, and is answered at once, as a view is. Drivers do not ask for one.
+            // A later page brings its own state along, and is answered at once, as a view is. Drivers do not
+            // ask for one.
             Request::Scan { scan, .. } if scan.view().is_some() => RecordedRequest::View,
             Request::Scan { scan, read } => {
                 let flags = [scan.reversed, scan.keys_only, scan.count_only];
@@ -194,7 +196,12 @@ impl<'i> RecordedRequest<'i> {
             Request::RenewLinks => RecordedRequest::RenewLinks,
             Request::Journal(scope) => RecordedRequest::Journal(scope.clone()),
             Request::Stop => RecordedRequest::Stop,
-            Request::LookUp(keys, read) => RecordedRequest::LookUp(keys.clone(), *read),
+            Request::LookUp(keys, ranges, read) if ranges.is_empty() => {
+                RecordedRequest::LookUp(keys.clone(), *read)
+            }
+            Request::LookUp(keys, ranges, read) => {
+                RecordedRequest::LookUpRanges(keys.clone(), ranges.clone(), *read)
+            }
             Request::SpareLeases(handles) => RecordedRequest::SpareLeases(handles.clone()),
             Request::OwnAddress(address) => RecordedRequest::OwnAddress(address.clone()),
             Request::Leave => RecordedRequest::Leave,
@@ -244,7 +251,8 @@ impl<'i> RecordedRequest<'i> {
             RecordedRequest::RenewLinks => Request::RenewLinks,
             RecordedRequest::Journal(scope) => Request::Journal(scope),
             RecordedRequest::Stop => Request::Stop,
-            RecordedRequest::LookUp(keys, read) => Request::LookUp(keys, read),
+            RecordedRequest::LookUp(keys, read) => Request::LookUp(keys, Vec::new(), read),
+            RecordedRequest::LookUpRanges(keys, ranges, read) => Request::LookUp(keys, ranges, read),
             RecordedRequest::SpareLeases(handles) => Request::SpareLeases(handles),
             RecordedRequest::OwnAddress(address) => Request::OwnAddress(address),
             RecordedRequest::Leave => Request::Leave,
@@ -273,7 +281,7 @@ struct StoredSettings {
     bootstraps: bool,
     peers: Vec<(NodeId, Address)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    discovery: Option<crate::types::Discovery>,
+    discovery: Option<crate::config::Discovery>,
     cluster: String,
     election_timeout: Duration,
     heartbeat: Duration,

@@ -103,6 +103,7 @@ fn numbers(message: &Received) -> [u64; 2] {
         Received::LeaderMessage(leader_message, _) => match leader_message {
             LeaderMessage::Append(append) => [append.prev.index.0, append.commit.0],
             LeaderMessage::Commit { commit, .. } => [commit.0, 0],
+            LeaderMessage::Stored { index, .. } => [index.0, 0],
             LeaderMessage::Heartbeat(heartbeat) => [heartbeat.commit.0, heartbeat.round],
             LeaderMessage::Snapshot(chunk) => [chunk.last.index.0, chunk.offset],
             LeaderMessage::TimeoutNow { .. } | LeaderMessage::Offer { .. } => [0, 0],
@@ -127,7 +128,7 @@ impl fmt::Display for Message {
         }
         match kind {
             "append" => write!(f, " prev={first} commit={second} ({size} bytes)"),
-            "commit" => write!(f, " {first}"),
+            "commit" | "stored" => write!(f, " {first}"),
             "heartbeat" => write!(f, " commit={first} round={second}"),
             "snapshot" | "received" => write!(f, " last={first} offset={second}"),
             "pre-vote-request" | "vote-request" => write!(f, " last={first}@{second}"),
@@ -143,7 +144,8 @@ impl fmt::Display for Message {
     }
 }
 
-/// Requests of one kind that arrived in the same turn, and were answered in the same turn with the same verdict.
+/// Requests of one kind that arrived in the same turn, and were answered in the same turn with the same
+/// verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Requests {

@@ -18,7 +18,11 @@ use crate::types::NodeId;
 /// The largest valid time: 4,000 years, in microseconds. Below it, readers can add times without an overflow.
 const MAX_TIME: u64 = 1 << 57;
 
-/// Stands between an id and its host. The format has no field for hosts, and earlier releases show such a note as it is.
+/// The most bytes of a recording before compression: the largest `flight_bytes`, and room for the rest.
+const MAX_BYTES: usize = (1024 + 256) << 20;
+
+/// Stands between an id and its host. The format has no field for hosts, and earlier releases show such a
+/// note as it is.
 pub(super) const RUNS_ON: &str = " runs on ";
 
 /// One process run of a node. Times are in microseconds, by the clock of its machine, which begins anywhere.
@@ -39,8 +43,8 @@ pub struct Run {
     pub heartbeat: u64,
 }
 
-/// What a node did lately. It has the names and addresses of nodes, and no key or value, so it can be sent to others.
-/// `diskeyval timeline` reads [its bytes](FlightRecording::to_bytes).
+/// What a node did lately. It has the names and addresses of nodes, and no key or value, so it can be sent to
+/// others. `diskeyval timeline` reads [its bytes](FlightRecording::to_bytes).
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FlightRecording {
     pub(super) run: Run,
@@ -69,10 +73,36 @@ impl FlightRecording {
     /// # Errors
     /// The bytes are not a flight recording of this version, or they are damaged.
     pub fn from_bytes(file: &[u8]) -> Result<FlightRecording, BadRecording> {
+        FlightRecording::from_chunks([file].into_iter())
+    }
+
+    /// Works like [`from_bytes`](FlightRecording::from_bytes) on bytes that are split anywhere. It takes no chunk after the first
+    /// wrong block, so another kind of file is refused at once.
+    ///
+    /// # Errors
+    /// As `from_bytes`.
+    pub fn from_chunks(
+        chunks: impl Iterator<Item = impl AsRef<[u8]>>,
+    ) -> Result<FlightRecording, BadRecording> {
+        FlightRecording::read_within(MAX_BYTES, chunks)
+    }
+
+    pub(super) fn read_within(
+        limit: usize,
+        chunks: impl Iterator<Item = impl AsRef<[u8]>>,
+    ) -> Result<FlightRecording, BadRecording> {
         let (mut unpacker, mut plain) = (Unpacker::new(Format::Flight), Vec::new());
-        unpacker.push(file);
-        while let Some(block) = unpacker.next()? {
-            plain.extend(block);
+        for chunk in chunks {
+            unpacker.push(chunk.as_ref());
+            while let Some(block) = unpacker.next()? {
+                if plain.len() + block.len() > limit {
+                    return Err(BadRecording::new(alloc::format!(
+                        "it has over {} MiB of notes, more than any node records: use another copy",
+                        limit >> 20
+                    )));
+                }
+                plain.extend(block);
+            }
         }
         match postcard::from_bytes::<FlightRecording>(&plain) {
             Ok(recording) if recording.is_valid() => Ok(recording),
@@ -130,8 +160,8 @@ impl FlightRecording {
             .filter_map(|note| if let Note::Event(text) = note { text.split_once(RUNS_ON) } else { None })
     }
 
-    /// Adds another recording of the same process run. A recording names at most 256 other nodes, so the earlier one loses its
-    /// notes around the messages of nodes that the later one no longer names.
+    /// Adds another recording of the same process run. A recording names at most 256 other nodes, so the
+    /// earlier one loses its notes around the messages of nodes that the later one no longer names.
     ///
     /// # Errors
     /// Returns `other` if it belongs to another process run.
@@ -188,8 +218,8 @@ impl FlightRecording {
         notes
     }
 
-    /// Returns the periods for which the recording has all messages, requests and disk operations. For other times it has only
-    /// rare events.
+    /// Returns the periods for which the recording has all messages, requests and disk operations. For other
+    /// times it has only rare events.
     pub fn detailed(&self) -> Vec<(u64, u64)> {
         let mut periods: Vec<(u64, u64)> = Vec::new();
         let mut before = None;

@@ -10,10 +10,11 @@ use super::file::{Format, Unpacker};
 use super::inputs::{Record, Start};
 use super::rules::Rules;
 use super::{BadRecording, Broken, Recorder};
+use crate::config::Settings;
 use crate::engine::Engine;
 use crate::io::Input;
 use crate::prng::Seed;
-use crate::types::{Instant, ProgramVersion, Settings};
+use crate::types::{Instant, ProgramVersion};
 
 /// The result of one replayed turn.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,7 +26,8 @@ pub enum Step {
     Broken(Broken),
     /// The turn had other effects than the recorded ones: other messages, for example.
     Differs(Vec<&'static str>),
-    /// There is no further turn. Without `is_complete`, the recording ends before its node did, as when that is killed.
+    /// There is no further turn. Without `is_complete`, the recording ends before its node did, as when that
+    /// is killed.
     Over {
         /// Whether the end of the node is recorded.
         is_complete: bool,

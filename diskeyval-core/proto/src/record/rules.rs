@@ -1,7 +1,9 @@
-//! The invariants that can be checked on one node alone. They are a subset of the simulator's rules, and have the same names.
+//! The invariants that can be checked on one node alone. They are a subset of the simulator's rules, and have
+//! the same names.
 //!
-//! Durability is derived from the disk operations, not from what the node claims: the state at the beginning of an fsync counts as
-//! durable once that fsync has ended. So the rules may miss a fault, but never accuse a correct node.
+//! Durability is derived from the disk operations, not from what the node claims: the state at the beginning
+//! of an fsync counts as durable once that fsync has ended. So the rules may miss a fault, but never accuse a
+//! correct node.
 
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::format;
@@ -11,6 +13,7 @@ use core::fmt;
 
 use super::Recorder;
 use super::frames::Streams;
+use crate::config::Settings;
 use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{DiskOp, Effect, Input};
@@ -18,8 +21,8 @@ use crate::raft::{DurableMessage, LeaderMessage, Raft, Received};
 use crate::small::SmallMap;
 use crate::transport::Frame;
 use crate::types::{
-    ClusterId, Configuration, EntryId, Index, Instant, NodeId, OpId, RaftRole, Seat, Settings, StorageKind,
-    Term, Ticket,
+    ClusterId, Configuration, EntryId, Index, Instant, NodeId, OpId, RaftRole, Seat, StorageKind, Term,
+    Ticket,
 };
 
 /// The rules, each with its name.
@@ -29,7 +32,10 @@ pub const RULES: &[(&str, &str)] = &[
     ("S3", "term, commit index and applied index never decrease"),
     ("S4", "nothing is promised before it is durable"),
     ("S6", "a leader only appends"),
-    ("S7", "a follower commits only what a leader has, and a committed entry stays"),
+    (
+        "S7",
+        "a follower commits only what a leader has committed or both have stored, and a committed entry stays",
+    ),
     ("S8", "a vote goes only to a candidate whose log is as complete as the voter's"),
     ("S9", "a leader commits by an entry of its own term that a majority has acknowledged"),
     ("S13", "applied, committed and last index are in this order"),
@@ -86,6 +92,8 @@ struct Observed {
     acknowledged: SmallMap<NodeId, (Term, Index)>,
     /// The highest commit index that a leader has sent.
     leader_commit: Index,
+    /// The highest index that a leader has vouched for.
+    leader_stored: Index,
     /// For each peer: the term of a request for a vote that must be refused, and why.
     outdated_candidates: SmallMap<NodeId, (Term, EntryId, EntryId)>,
 }
@@ -97,10 +105,13 @@ pub(crate) struct Rules {
     streams: Streams<NodeId>,
     asked: BTreeSet<Ticket>,
     observed: Option<Observed>,
-    /// In this turn: the consensus messages received, the votes and acknowledgements sent, and the fsyncs begun.
+    /// In this turn: the consensus messages received, the votes and acknowledgements sent, and the fsyncs
+    /// begun.
     received: Vec<(NodeId, Received)>,
     sent: Vec<(NodeId, DurableMessage)>,
     syncs: Vec<OpId>,
+    /// The highest index that the node has vouched for in this turn.
+    vouched: Index,
     broken: Option<Broken>,
 }
 
@@ -125,6 +136,7 @@ impl Rules {
             received: Vec::new(),
             sent: Vec::new(),
             syncs: Vec::new(),
+            vouched: Index(0),
             broken: None,
         }
     }
@@ -162,6 +174,13 @@ impl Rules {
         self.sent.iter().try_for_each(|(peer, durable_message)| {
             observed.check_promise(&self.own, peer, durable_message)
         })?;
+        let (_, _, durable) = observed.durable;
+        require!(
+            self.vouched <= durable,
+            "S4",
+            "it vouches for {}, and its disk has {durable}",
+            self.vouched
+        );
 
         let has_majority = |is_among: &dyn Fn(&NodeId) -> bool| {
             let is_enough =
@@ -198,12 +217,8 @@ impl Rules {
                 "it commits {commit} in term {term}, which no majority has durably"
             );
         } else if !led && now.role != RaftRole::Leader && commit > before.commit {
-            require!(
-                commit <= observed.leader_commit,
-                "S7",
-                "it commits {commit}, and leaders have told {}",
-                observed.leader_commit
-            );
+            let allowed = observed.leader_commit.max(observed.leader_stored.min(durable));
+            require!(commit <= allowed, "S7", "it commits {commit}, and leaders have told {allowed}");
         }
         Ok(())
     }
@@ -262,6 +277,7 @@ impl Observed {
             votes: SmallMap::new(),
             acknowledged: SmallMap::new(),
             leader_commit: state.commit,
+            leader_stored: Index(0),
             outdated_candidates: SmallMap::new(),
             state,
         }
@@ -273,13 +289,18 @@ impl Observed {
 
     fn receive(&mut self, peer: &NodeId, message: &Received) {
         match message {
+            Received::LeaderMessage(LeaderMessage::Stored { index, .. }, _) => {
+                self.leader_stored = self.leader_stored.max(*index);
+            }
             Received::LeaderMessage(leader_message, _) => {
                 self.leader_commit = self.leader_commit.max(match leader_message {
                     LeaderMessage::Append(append) => append.commit,
                     LeaderMessage::Commit { commit, .. } => *commit,
                     LeaderMessage::Heartbeat(heartbeat) => heartbeat.commit,
                     LeaderMessage::Snapshot(chunk) => chunk.last.index,
-                    LeaderMessage::TimeoutNow { .. } | LeaderMessage::Offer { .. } => Index(0),
+                    LeaderMessage::TimeoutNow { .. }
+                    | LeaderMessage::Offer { .. }
+                    | LeaderMessage::Stored { .. } => Index(0),
                 });
             }
             Received::DurableMessage(DurableMessage::VoteReply { term, pre: false, granted: true })
@@ -298,7 +319,8 @@ impl Observed {
         }
     }
 
-    /// Notes whether a candidate has an older log than this node, both before and after the turn of its first request.
+    /// Notes whether a candidate has an older log than this node, both before and after the turn of its first
+    /// request.
     fn note_vote_request(&mut self, peer: &NodeId, message: &Received, before: &State) {
         let Received::DurableMessage(DurableMessage::VoteRequest(request)) = message else { return };
         let rank = |entry: EntryId| (entry.term, entry.index);
@@ -327,7 +349,8 @@ impl Observed {
                 require!(
                     is_durable,
                     "S4",
-                    "it acknowledges {matched} in term {term} to {peer}, and its disk has {durable_index} in term {durable_term}"
+                    "it acknowledges {matched} in term {term} to {peer}, and its disk has {durable_index} in \
+                     term {durable_term}"
                 );
                 return Ok(());
             }
@@ -360,6 +383,7 @@ impl Recorder for Rules {
         self.received.clear();
         self.sent.clear();
         self.syncs.clear();
+        self.vouched = Index(0);
     }
 
     fn input(&mut self, input: &Input) {
@@ -389,12 +413,14 @@ impl Recorder for Rules {
                 let what = format!("it answers {ticket}, which does not wait for an answer");
                 self.broken.get_or_insert(Broken { rule: "V2", what });
             }
-            _ => self.streams.effect(effect, |peer, frame_head| {
-                if let Some(Frame::Raft(Received::DurableMessage(durable_message))) =
-                    Frame::parse_head(frame_head.head)
-                {
+            _ => self.streams.effect(effect, |peer, frame_head| match Frame::parse_head(frame_head.head) {
+                Some(Frame::Raft(Received::DurableMessage(durable_message))) => {
                     self.sent.push((peer.clone(), durable_message));
                 }
+                Some(Frame::Raft(Received::LeaderMessage(LeaderMessage::Stored { index, .. }, _))) => {
+                    self.vouched = self.vouched.max(index);
+                }
+                _ => {}
             }),
         }
     }

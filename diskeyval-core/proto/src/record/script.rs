@@ -1,8 +1,10 @@
 //! Turns the end of a full recording into a conversation script (`tests/scripts.md`).
 //!
-//! The script has the consensus of one node and nothing else. The node is `n1` and the other voters are `n2` and so on; terms and
-//! indexes are renumbered; entries are empty, and writes set `k` to `v`. First, messages bring a fresh node to the state before those
-//! turns. Then it gets the inputs of the recorded node.
+//! The script has the consensus of one node and nothing else. The node is `n1` and the other voters are `n2`
+//! and so on; terms and indexes are renumbered; entries are empty, and writes set `k` to `v`. First, messages
+//! bring a fresh node to the state before those turns. Then it gets the inputs of the recorded node.
+//!
+//! With the real state of the node, a script would be long and would contain secrets.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -12,17 +14,19 @@ use core::time::Duration;
 
 use super::rules::voters;
 use super::{BadRecording, Recorder, Replay, Step, micros};
+use crate::config::MAX_FRAME;
 use crate::engine::Engine;
 use crate::identity::Identity;
 use crate::io::{DiskOp, Effect, Input};
 use crate::raft::{DurableMessage, LeaderMessage, Raft, Received};
 use crate::transport::{Frame, FrameDecoder};
-use crate::types::{ConnId, EntryId, Index, Instant, MAX_FRAME, NodeId, OpId, RaftRole, StorageKind, Term};
+use crate::types::{ConnId, EntryId, Index, Instant, NodeId, OpId, RaftRole, StorageKind, Term};
 
 /// The command `alone` leaves a node with a log up to this index, in term 1.
 pub(crate) const ALONE_UP_TO: u64 = 100;
 
-/// The term that the script gives to the first entry of the recorded log. The term before it is needed for an election.
+/// The term that the script gives to the first entry of the recorded log. The term before it is needed for an
+/// election.
 const FIRST_TERM: u64 = 3;
 
 /// How many committed entries of the recorded log the script has.
@@ -226,6 +230,9 @@ impl Script {
             }
             Received::LeaderMessage(LeaderMessage::Commit { commit, .. }, _) => {
                 format!("commit t{term} {}", self.index(*commit))
+            }
+            Received::LeaderMessage(LeaderMessage::Stored { index, .. }, _) => {
+                format!("stored t{term} {}", self.index(*index))
             }
             Received::LeaderMessage(LeaderMessage::Heartbeat(heartbeat), _) => {
                 format!("heartbeat t{term} commit={} round={}", self.index(heartbeat.commit), heartbeat.round)

@@ -8,10 +8,11 @@ use bytes::{Bytes, BytesMut};
 
 use super::file::{Format, Unpacker};
 use super::*;
+use crate::config::{Config, Settings};
 use crate::prng::Seed;
 use crate::script::{World, engine_folder, run_command};
 use crate::transport::{ClientMessage, Failure, write_client};
-use crate::types::{BatchResult, Config, Settings};
+use crate::types::BatchResult;
 
 mod golden;
 mod many_peers;
@@ -148,7 +149,8 @@ fn flight_recordings_are_the_same_for_other_keys_and_values() {
         advance 2s
         getlocal n2 secret-key"
     );
-    // The hash of the state takes 18 or 19 bytes in a snapshot, by chance. Any hash in a recording would make all of them differ.
+    // The hash of the state takes 18 or 19 bytes in a snapshot, by chance. Any hash in a recording would make
+    // all of them differ.
     let all = ["secret", "hidden", "masked", "veiled", "covert"].map(|word| {
         let mut world = played(&story.replace("secret", word));
         ["n1", "n2", "n3"].map(|node| taken(&flown(&world.recording(node)).0).to_bytes())
@@ -226,6 +228,20 @@ fn a_damaged_file_is_refused_and_a_full_recording_may_be_cut_anywhere() {
 }
 
 #[test]
+fn an_endless_file_is_no_flight_recording() {
+    let flight = taken(&flown(&played("cluster 1\nstart").recording("n1")).0).to_bytes();
+    assert_eq!(FlightRecording::from_chunks(flight.chunks(3)), FlightRecording::from_bytes(&flight));
+    let why = |start: &[u8], repeated: &[u8]| {
+        let chunks = [start].into_iter().chain(core::iter::repeat(repeated));
+        FlightRecording::read_within(1 << 20, chunks).expect_err("no end").to_string()
+    };
+    let (start, blocks) = flight.split_at(Format::Flight.start().len());
+    assert!(why(b"", &[0]).contains("no recording"));
+    assert!(why(&flight, &[0]).contains(&format!("damaged from byte {} on", flight.len())));
+    assert!(why(start, blocks).contains("over 1 MiB"));
+}
+
+#[test]
 fn the_writes_of_a_remote_client_are_recorded() {
     let frame = |message| {
         let mut bytes = BytesMut::new();
@@ -266,7 +282,8 @@ fn the_writes_of_a_remote_client_are_recorded() {
     assert_eq!(found, [(2, Verdict::Ok, 7), (1, Verdict::Unknown, 7), (1, Verdict::Refused, 7)]);
 }
 
-/// Wherever a script begins and ends, its node gets to the role of the recorded one, and as far ahead of its commit index.
+/// Wherever a script begins and ends, its node gets to the role of the recorded one, and as far ahead of its
+/// commit index.
 #[test]
 fn a_script_brings_a_node_to_where_the_recorded_one_was() {
     // What waits for the disk before a script begins is durable in it.

@@ -314,13 +314,14 @@ pub(crate) fn check_voters(members: &[Member]) -> Result<(), Refusal> {
     if members.is_empty() {
         return why(Obstacle::NobodyLeft);
     }
+    // First, since the search for a repeated name is quadratic.
+    if members.len() > MAX_MEMBERS {
+        return why(Obstacle::TooMany { limit: MAX_MEMBERS });
+    }
     for (at, member) in members.iter().enumerate() {
         if members.iter().take(at).any(|other| other.node == member.node) {
             return why(Obstacle::NamedTwice { node: member.node.clone() });
         }
-    }
-    if members.len() > MAX_MEMBERS {
-        return why(Obstacle::TooMany { limit: MAX_MEMBERS });
     }
     Ok(())
 }

@@ -5,8 +5,9 @@
 
 use alloc::collections::VecDeque;
 
+use crate::config::Limits;
 use crate::kv::WINDOW;
-use crate::types::{Content, Limits};
+use crate::types::Content;
 
 /// Beyond the window of the program, so many numbers are left for writes that renew and end leases.
 pub(crate) const FOR_LEASES: usize = 128;

@@ -12,7 +12,8 @@
 use core::time::Duration;
 
 use super::{PendingRequests, PendingWrite, Session};
-use crate::types::{Content, Instant, Limits, Refusal};
+use crate::config::Limits;
+use crate::types::{Content, Instant, Refusal};
 
 /// An operation takes about as long as so many bytes.
 const OPERATION: usize = 512;

@@ -4,6 +4,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::mem;
+use core::time::Duration;
 
 use bytes::Bytes;
 
@@ -11,10 +12,18 @@ use crate::io::Answer;
 use crate::kv::Scan;
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::READ_GATHERING;
-use crate::types::{Asker, Error, Index, Instant};
+use crate::types::{Asker, Error, Index, Instant, RangeQuery};
 
 /// The largest number of open read-index requests.
 const MAX_ASKED: usize = 64;
+
+/// While fewer requests are open, the next one follows after [`READ_GATHERING`]. At that pace, a round trip of 32 ms would reach
+/// [`MAX_ASKED`].
+const MAX_ASKED_QUICKLY: usize = 8;
+
+/// The longest time that reads wait for the answers to open requests. Only this has a timer: one for the short pause would wake a busy
+/// node so often that it answers fewer reads.
+const LONGEST_GATHERING: Duration = Duration::from_millis(4);
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Reads {
@@ -22,8 +31,8 @@ pub(super) struct Reads {
     waiting: Vec<PendingRead>,
     /// The open read-index requests, and the reads that each covers.
     asked: Vec<(u64, Vec<PendingRead>)>,
-    /// Until then, reads wait for the answers to the open requests.
-    gathers_until: Option<Instant>,
+    /// When the last request was sent, while reads wait for the answers to the open ones.
+    gathers_since: Option<Instant>,
     /// Reads that can be answered once this index is applied.
     granted: Vec<(Index, Vec<PendingRead>)>,
     /// The number of the last request.
@@ -37,8 +46,8 @@ pub(super) struct Reads {
 pub(crate) enum Wanted {
     /// The value of a key.
     Key(Bytes),
-    /// The values of several keys.
-    Keys(Vec<Bytes>),
+    /// Several keys and ranges.
+    Keys(Vec<Bytes>, Vec<RangeQuery>),
     /// All keys.
     View,
     /// A part of a range.
@@ -54,7 +63,7 @@ impl Wanted {
             Wanted::Key(_) => Answer::Read(Err(error)),
             Wanted::View => Answer::Viewed(Err(error)),
             Wanted::Page(_) => Answer::Scanned(Err(error)),
-            Wanted::Keys(_) => Answer::LookedUp(Err(error)),
+            Wanted::Keys(..) => Answer::LookedUp(Err(error)),
             Wanted::Backup => Answer::Backup(Err(error)),
         }
     }
@@ -84,16 +93,32 @@ impl Reads {
 
     /// Repeats the open requests, because there is another leader or another link.
     pub(super) fn repeat_request(&mut self) {
-        (self.again_at, self.gathers_until) = (None, None);
+        self.again_at = None;
+        self.gathers_since = None;
         if !self.asked.is_empty() && is(Mutant::ReadsForgotten) {
             self.asked.clear();
         }
         self.waiting.extend(self.asked.drain(..).flat_map(|(_, reads)| reads));
     }
 
+    /// Asks again for the reads that wait for their index. A former leader may have vouched for entries that the present one lacks,
+    /// and without further writes that index would never be reached.
+    pub(super) fn repeat_granted(&mut self) {
+        if !self.granted.is_empty() && is(Mutant::GrantedReadIsKept) {
+            return;
+        }
+        self.waiting.extend(self.granted.drain(..).flat_map(|(_, reads)| reads));
+    }
+
     /// Returns `true` if a read waits only for entries to be applied.
     pub(super) fn are_granted(&self) -> bool {
         !self.granted.is_empty()
+    }
+
+    /// Returns the highest index that a read waits for.
+    #[cfg(any(test, feature = "inspect"))]
+    pub(super) fn highest_granted(&self) -> Option<Index> {
+        self.granted.iter().map(|(index, _)| *index).max()
     }
 
     /// Returns `true` if a read is not covered by a request yet.
@@ -103,7 +128,8 @@ impl Reads {
 
     /// Returns the number of a new read-index request for all waiting reads, and whether a lease is enough.
     pub(super) fn take_read_index_request(&mut self, now: Instant) -> Option<(u64, bool)> {
-        let gathers = self.gathers_until.is_some_and(|until| now < until);
+        let pause = if self.asked.len() < MAX_ASKED_QUICKLY { READ_GATHERING } else { LONGEST_GATHERING };
+        let gathers = self.gathers_since.is_some_and(|since| now < since + pause);
         if self.waiting.is_empty() || gathers || self.asked.len() >= MAX_ASKED || self.again_at.is_some() {
             return None;
         }
@@ -111,7 +137,7 @@ impl Reads {
         self.questions += 1;
         let by_lease = self.waiting.iter().all(|read| read.by_lease);
         self.asked.push((self.questions, mem::take(&mut self.waiting)));
-        self.gathers_until = Some(now + READ_GATHERING);
+        self.gathers_since = Some(now);
         Some((self.questions, by_lease))
     }
 
@@ -123,7 +149,7 @@ impl Reads {
             asked = self.asked.pop().or_else(|| Some((question, mem::take(&mut self.waiting))));
         }
         if self.asked.is_empty() {
-            self.gathers_until = None;
+            self.gathers_since = None;
         }
         let Some((_, reads)) = asked else { return };
         match index {
@@ -137,12 +163,13 @@ impl Reads {
 
     pub(super) fn wake(&mut self, now: Instant) {
         self.again_at.take_if(|at| now >= *at);
-        self.gathers_until.take_if(|until| now >= *until);
+        self.gathers_since.take_if(|since| now >= *since + LONGEST_GATHERING);
     }
 
-    /// Returns when the next request may be sent.
+    /// Returns when the next request has to be sent.
     pub(super) fn again_at(&self) -> Option<Instant> {
-        self.again_at.or(self.gathers_until.filter(|_| !self.waiting.is_empty()))
+        let gathers_since = self.gathers_since.filter(|_| !self.waiting.is_empty());
+        self.again_at.or(gathers_since.map(|since| since + LONGEST_GATHERING))
     }
 
     /// Returns the reads that can be answered now that the entries up to `applied` are applied.
@@ -179,8 +206,6 @@ impl Reads {
 
 #[cfg(test)]
 mod tests {
-    use core::time::Duration;
-
     use super::*;
 
     #[test]
@@ -198,11 +223,32 @@ mod tests {
             (Some((1, false)), None)
         );
         reads.push(read(2));
-        assert_eq!((reads.take_read_index_request(Instant::ZERO), reads.again_at()), (None, Some(later)));
+        assert_eq!(reads.take_read_index_request(Instant::ZERO + READ_GATHERING / 2), None);
+        assert_eq!(reads.again_at(), Some(Instant::ZERO + LONGEST_GATHERING), "the short pause has no timer");
         assert_eq!(reads.take_read_index_request(later), Some((2, false)));
         // An answer serves only the reads of its request.
         reads.answered(1, Some(Index(5)), later);
         assert!(reads.take_granted(Index(5)).into_iter().map(|(ticket, _)| ticket).eq([Asker::Client(1)]));
+    }
+
+    #[test]
+    fn a_far_leader_gets_few_requests_at_the_quick_pace() {
+        let mut reads = Reads::default();
+        let mut asked_at = Vec::new();
+        for micros in (0..200_000).step_by(100) {
+            let now = Instant::ZERO + Duration::from_micros(micros);
+            let deadline = now + Duration::from_secs(1);
+            reads.wake(now);
+            reads.push(PendingRead {
+                ticket: Asker::Client(micros),
+                what: Wanted::View,
+                by_lease: false,
+                deadline,
+            });
+            asked_at.extend(reads.take_read_index_request(now).map(|_| micros));
+        }
+        assert_eq!(asked_at[..10], [0, 500, 1000, 1500, 2000, 2500, 3000, 3500, 7500, 11_500]);
+        assert!(asked_at.len() < MAX_ASKED, "a round trip of 200 ms holds no read back");
     }
 
     /// A faulty leader may be gone long before its answer matters.

@@ -4,22 +4,22 @@
 //! In memory-only mode nothing is written, and the log can be compacted at once. On a disk, a frozen clone
 //! of the state is written in parts, at most one per turn, so that commits continue.
 //!
-//! Entries that all members hold leave the memory early. A memory-only node takes a snapshot for that, which is free. A node with a
-//! disk needs none, since its files keep the entries. It keeps a tail of them in memory. It also repairs corrupted files from memory, so a repair stops the early release,
-//! and begins with a snapshot.
+//! Entries that all members hold leave the memory early. A memory-only node takes a snapshot for that, which
+//! is free. A node with a disk needs none, since its files keep the entries. It keeps a tail of them in
+//! memory. It also repairs corrupted files from memory, so a repair stops the early release, and begins with
+//! a snapshot.
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::catch_up::nearly_full;
+use crate::config::{Limits, Settings};
 use crate::io::Answer;
 use crate::kv::{Corrupted, Encoder, Machine, Snapshot};
 use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::requests::PendingRequests;
-use crate::types::{
-    Asker, Doubt, EntryId, Error, Fault, Index, Instant, Limits, NodeId, Settings, StorageKind,
-};
+use crate::types::{Asker, Doubt, EntryId, Error, Fault, Index, Instant, NodeId, StorageKind};
 
 /// The largest part of a snapshot that one turn writes, in bytes.
 const MAX_SLICE_BYTES: usize = 256 << 10;
@@ -41,14 +41,16 @@ pub(super) struct Compaction {
     compact_every: u64,
     /// The limit of the log.
     max_log_bytes: usize,
-    /// The part of the log that stays in memory, so that followers that lag slightly, or were briefly away, need no snapshot.
+    /// The part of the log that stays in memory, so that followers that lag slightly, or were briefly away,
+    /// need no snapshot.
     tail_bytes: u64,
-    /// A longer log makes a snapshot necessary, however large the state is. Otherwise the log would become full.
+    /// A longer log makes a snapshot necessary, however large the state is. Otherwise the log would become
+    /// full.
     long_log_bytes: usize,
     /// The voters in the applied state. `stagger` compares them to notice a change.
     voters: Vec<NodeId>,
-    /// The total bytes of applied entries at which this voter's next staggered snapshot is due. `None` unless this node
-    /// has a disk and is one of several voters.
+    /// The total bytes of applied entries at which this voter's next staggered snapshot is due. `None` unless
+    /// this node has a disk and is one of several voters.
     pub(super) turn_at: Option<u64>,
     /// The size of the last snapshot that was written to the disk.
     snapshot_bytes: u64,
@@ -64,7 +66,8 @@ pub(super) struct Compaction {
     durable: EntryId,
     /// The log can be compacted up to this index.
     release_to: Index,
-    /// The log up to this index can leave the memory, since every member holds it. The next snapshot clears it.
+    /// The log up to this index can leave the memory, since every member holds it. The next snapshot clears
+    /// it.
     replicated: Option<Index>,
     /// The next turn continues to compact.
     is_releasing: bool,
@@ -143,8 +146,8 @@ impl Compaction {
         self.compact_every.max(self.snapshot_bytes).min(self.max_log_bytes as u64 / 2)
     }
 
-    /// Spreads the next snapshots of new voters over one period, by their ranks. A snapshot slows the flushes of its node, and a
-    /// commit need not wait for one slow voter.
+    /// Spreads the next snapshots of new voters over one period, by their ranks. A snapshot slows the flushes
+    /// of its node, and a commit need not wait for one slow voter.
     pub(super) fn stagger(&mut self, own: &NodeId, raft: &Raft, kv: &Machine) {
         let voters = voters(kv);
         if voters == self.voters {
@@ -167,8 +170,9 @@ impl Compaction {
 
     /// Records that every member holds the log up to `up_to`.
     ///
-    /// A node with a disk keeps the tail before that entry: a replica that a rollout has removed returns with its directory, and a
-    /// snapshot would erase its history. No node can know whether such a replica is away.
+    /// A node with a disk keeps the tail before that entry: a replica that a rollout has removed returns with
+    /// its directory, and a snapshot would erase its history. No node can know whether such a replica is
+    /// away.
     pub(super) fn shorten(&mut self, up_to: Index, raft: &Raft) {
         self.replicated = Some(match raft.storage() {
             StorageKind::Memory => up_to,
@@ -237,8 +241,8 @@ impl Compaction {
     ) {
         let last = snapshot.last;
         self.applied_bytes_at_start = raft.log().total_taken_bytes();
-        // `turn_at` advances by whole periods, however late a burst of writes has made this snapshot. Otherwise bursts
-        // would bring the voters in step.
+        // `turn_at` advances by whole periods, however late a burst of writes has made this snapshot.
+        // Otherwise bursts would bring the voters in step.
         let horizon = self.applied_bytes_at_start + self.period() / 8;
         let period = self.period().max(1);
         if let Some(at) = &mut self.turn_at
@@ -267,8 +271,8 @@ impl Compaction {
         self.writing.as_ref().map(|writing| writing.encoder.last()).or(self.written)
     }
 
-    /// Abandons the snapshot in progress and begins a pause, if the disk had no room for it. Returns `true` in that
-    /// case.
+    /// Abandons the snapshot in progress and begins a pause, if the disk had no room for it. Returns `true`
+    /// in that case.
     pub(super) fn abandon_if_no_room(&mut self, now: Instant, raft: &Raft) -> bool {
         let last = self.in_progress();
         // The same state may be written again to replace a corrupted file.

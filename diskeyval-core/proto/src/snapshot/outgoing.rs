@@ -1,13 +1,13 @@
 //! Snapshot transfers to followers that need compacted entries.
 //!
-//! The frozen state (`frozen.rs`) is sent in chunks, as many as fit into the window. The followers share the bytes that
-//! one turn may send (`allowance.rs`) in round-robin order.
+//! The frozen state (`frozen.rs`) is sent in chunks, as many as fit into the window. The followers share the
+//! bytes that one turn may send (`allowance.rs`) in round-robin order.
 //!
-//! Each transfer has an id (`transfer_id`), and its chunks are contiguous on one link. The follower answers each chunk
-//! with the number of bytes that it has. If that is less than expected, it only counts as answer to the current
-//! transfer. After a new link, the leader starts a new transfer with an empty chunk, to ask how much the follower has,
-//! and continues from there. If the follower has more than was sent, from an earlier transfer of the same state, the
-//! leader skips those bytes.
+//! Each transfer has an id (`transfer_id`), and its chunks are contiguous on one link. The follower answers
+//! each chunk with the number of bytes that it has. If that is less than expected, it only counts as answer
+//! to the current transfer. After a new link, the leader starts a new transfer with an empty chunk, to ask
+//! how much the follower has, and continues from there. If the follower has more than was sent, from an
+//! earlier transfer of the same state, the leader skips those bytes.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -16,13 +16,12 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::{Allowance, Frozen};
+use crate::config::{MAX_BATCH, Settings};
 use crate::kv::{Corrupted, Encoder, Machine};
 use crate::mutants::{Mutant, is, mutate};
 use crate::raft::{Raft, Replication, SnapshotChunk};
 use crate::small::SmallMap;
-use crate::types::{
-    ClusterId, EntryId, Fault, Incarnation, Index, Instant, MAX_BATCH, NodeId, Settings, Term,
-};
+use crate::types::{ClusterId, EntryId, Fault, Incarnation, Index, Instant, NodeId, Term};
 
 /// The window has at least this many chunks.
 const MIN_WINDOW_CHUNKS: usize = 4;
@@ -33,11 +32,11 @@ pub(super) struct Transfers {
     chunk_bytes: usize,
     /// The largest number of unanswered chunks for one follower.
     window: usize,
-    /// The time without an answer to a chunk after which a follower that answers other messages is asked how much it
-    /// has.
+    /// The time without an answer to a chunk after which a follower that answers other messages is asked how
+    /// much it has.
     retry_timeout: Duration,
-    /// The time without an answer after which the transfer to a follower without a link is dropped, and a follower that
-    /// has confirmed all chunks is asked again.
+    /// The time without an answer after which the transfer to a follower without a link is dropped, and a
+    /// follower that has confirmed all chunks is asked again.
     idle_timeout: Duration,
     outgoing: SmallMap<NodeId, Outgoing>,
     pub(super) allowance: Allowance,
@@ -58,8 +57,8 @@ struct Outgoing {
     is_asking_offset: bool,
     /// The bytes that the follower has confirmed, as far as the encoder has produced them.
     acked_bytes: u64,
-    /// The bytes that the follower has last reported. They exceed `acked_bytes` if it has more from an earlier
-    /// transfer.
+    /// The bytes that the follower has last reported. They exceed `acked_bytes` if it has more from an
+    /// earlier transfer.
     reported_bytes: u64,
     /// The chunks after `acked_bytes`. They are encoded, and may have been sent.
     unacked: VecDeque<Bytes>,
@@ -246,7 +245,8 @@ impl Transfers {
     ) {
         let Some(outgoing) = self.outgoing.get_mut(from) else { return };
         if last == outgoing.encoder.last() && outgoing.acknowledge_up_to(offset) {
-            // Chunks of earlier transfers may still be on their way. Sending them again would fill a narrow link.
+            // Chunks of earlier transfers may still be on their way. Sending them again would fill a narrow
+            // link.
             if outgoing.transfer_id == transfer_id {
                 outgoing.is_asking_offset = false;
             }

@@ -4,6 +4,7 @@ use alloc::string::String;
 
 use bytes::Bytes;
 
+use crate::config::Config;
 use crate::engine::tests::harness::Node;
 use crate::identity::Identity;
 use crate::inspect::forge::{self, Mask};
@@ -11,7 +12,7 @@ use crate::inspect::state::State;
 use crate::io::{Input, Origin};
 use crate::store::folder::Folder;
 use crate::testkit::id;
-use crate::types::{ClusterId, Config, ConnId, EntryId, Incarnation, Index, Term};
+use crate::types::{ClusterId, ConnId, EntryId, Incarnation, Index, Term};
 
 const CLUSTER: ClusterId = ClusterId(7);
 

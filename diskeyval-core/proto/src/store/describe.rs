@@ -4,9 +4,9 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use super::format::Written;
+use super::format::{Header, Written};
 use super::superblock::{Mark, Names, NoSlot};
-use super::verdict::{Scanned, Stop};
+use super::verdict::{Flush, Stop};
 use crate::text::escape;
 use crate::types::FileName;
 use crate::types::{Command, Content, Entry, Payload};
@@ -31,7 +31,8 @@ pub(super) fn slots(slots: &[Result<Names, NoSlot>; 2]) -> Vec<String> {
         match names.mark {
             Mark::None => {}
             Mark::Void if names.snapshot.is_some() => lines.push(
-                "recovered: all other files are to be quarantined, and the node starts alone from the snapshot"
+                "recovered: all other files are to be quarantined, and the node starts alone from the \
+                 snapshot"
                     .into(),
             ),
             Mark::Void => {
@@ -47,24 +48,20 @@ pub(super) fn slots(slots: &[Result<Names, NoSlot>; 2]) -> Vec<String> {
     lines
 }
 
-pub(super) fn segment(scanned: &Scanned) -> Vec<String> {
-    let mut lines = Vec::new();
-    for flush in &scanned.flushes {
-        let header = &flush.header;
-        lines.push(format!(
-            "byte {}: flush {} after {}, {} bytes",
-            header.at, header.number, header.previous, header.body_len
-        ));
-        lines.extend(flush.records.iter().map(|written| format!("  {}", record(written))));
-    }
-    lines.push(match &scanned.stop {
+pub(super) fn flush(Flush { header, records }: Flush) -> impl Iterator<Item = String> {
+    let Header { at, number, previous, body_len, .. } = header;
+    let first = format!("byte {at}: flush {number} after {previous}, {body_len} bytes");
+    core::iter::once(first).chain(records.into_iter().map(|written| format!("  {}", record(&written))))
+}
+
+pub(super) fn stop(stop: &Stop) -> String {
+    match stop {
         Stop::Blank { at } => format!("byte {at}: zeros from here on"),
         Stop::Torn { at, what, later: None } => format!("byte {at}: {what}"),
         Stop::Torn { at, what, later: Some(later) } => {
             format!("byte {at}: {what}; a later flush stands at byte {later}")
         }
-    });
-    lines
+    }
 }
 
 fn record(written: &Written) -> String {

@@ -1,5 +1,7 @@
 //! Replays the records of a log: determines the term, the vote, and the entries after a snapshot.
 
+mod runs;
+
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
@@ -12,22 +14,62 @@ use super::superblock::Named;
 use super::verdict::Flush;
 use crate::types::FileName;
 use crate::types::{Damage, Entry, EntryId, Index, NodeId, Term};
+pub(super) use runs::Runs;
+
+/// What a fold keeps of consecutive entries.
+pub(super) trait Entries: Default {
+    fn len(&self) -> usize;
+    fn get(&self, place: usize) -> Option<&Bytes>;
+    fn push(&mut self, entry: &Bytes);
+    fn truncate(&mut self, len: usize);
+    /// Returns the entries from a place on.
+    fn into_tail(self, place: usize) -> Vec<Bytes>;
+}
+
+impl Entries for VecDeque<Bytes> {
+    fn len(&self) -> usize {
+        self.len()
+    }
+
+    fn get(&self, place: usize) -> Option<&Bytes> {
+        self.get(place)
+    }
+
+    fn push(&mut self, entry: &Bytes) {
+        self.push_back(entry.clone());
+    }
+
+    fn truncate(&mut self, len: usize) {
+        self.truncate(len);
+    }
+
+    fn into_tail(mut self, place: usize) -> Vec<Bytes> {
+        self.drain(..place);
+        self.into()
+    }
+}
 
 /// The result of the records so far.
 #[derive(Debug)]
-pub(super) struct Fold {
+pub(super) struct Fold<E = VecDeque<Bytes>> {
     base: EntryId,
     pub(super) term: Term,
     pub(super) vote: Option<NodeId>,
     pub(super) log_end: Index,
     /// The entries up to `log_end`, from the first known one.
-    entries: VecDeque<Bytes>,
+    entries: E,
     first: Option<Named>,
 }
 
 impl Fold {
     pub(super) fn new(base: EntryId, first: Option<Named>) -> Fold {
-        Fold { base, term: Term(0), vote: None, log_end: Index(0), entries: Default::default(), first }
+        Fold::keeping(VecDeque::new(), base, first)
+    }
+}
+
+impl<E: Entries> Fold<E> {
+    pub(super) fn keeping(entries: E, base: EntryId, first: Option<Named>) -> Fold<E> {
+        Fold { base, term: Term(0), vote: None, log_end: Index(0), entries, first }
     }
 
     /// Sets the end of the log before its first record.
@@ -84,7 +126,7 @@ impl Fold {
                     return Err(format!("entry {index} after entry {}", self.log_end));
                 }
                 self.log_end = *index;
-                self.entries.push_back(bytes.clone());
+                self.entries.push(bytes);
             }
             Written::Truncate { after } => {
                 let Some(gone) = self.log_end.0.checked_sub(after.0) else {
@@ -102,14 +144,15 @@ impl Fold {
                 if last.index > self.base.index {
                     return Err(format!("a snapshot up to {last}, and there is one up to {}", self.base));
                 }
-                self.entries.clear();
+                self.entries.truncate(0);
                 self.log_end = last.index;
             }
         }
         Ok(())
     }
 
-    /// Removes and returns the entries after the base. `None`: the log does not include the last entry of the snapshot.
+    /// Removes and returns the entries after the base. `None`: the log does not include the last entry of the
+    /// snapshot.
     pub(super) fn take_entries_after_base(&mut self) -> Option<Vec<Bytes>> {
         let count = usize::try_from(self.log_end.0.checked_sub(self.base.index.0)?).ok()?;
         if count > self.entries.len() {
@@ -129,8 +172,7 @@ impl Fold {
                 return None;
             }
         }
-        self.entries.drain(..place);
-        Some(core::mem::take(&mut self.entries).into())
+        Some(core::mem::take(&mut self.entries).into_tail(place))
     }
 }
 

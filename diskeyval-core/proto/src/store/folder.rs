@@ -3,9 +3,10 @@
 use core::time::Duration;
 
 use super::{Opening, Origin, Record, Storage};
+use crate::config::Settings;
 pub(crate) use crate::testkit::Directory as Folder;
 use crate::testkit::id;
-use crate::types::{Incarnation, Settings, StorageKind};
+use crate::types::{Incarnation, StorageKind};
 
 impl Origin {
     /// Returns the identity of a node with small segments.
@@ -21,7 +22,8 @@ impl Origin {
 }
 
 impl Settings {
-    /// Chooses small segments, each with room for the largest write. Those of the default size take long to fill and copy.
+    /// Chooses small segments, each with room for the largest write. Those of the default size take long to
+    /// fill and copy.
     pub(crate) fn with_small_segments(mut self) -> Settings {
         self.compact_every = 64 << 10;
         (self.limits.max_key, self.limits.max_value) = (64, 14_000);

@@ -8,6 +8,7 @@
 mod clients;
 mod level_2;
 mod level_3;
+mod level_4;
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -320,10 +321,10 @@ fn stored_files_are_readable() {
 }
 
 fn guide() -> String {
-    fs::read_to_string(engine_folder().join("../../docs/src/storage-format.md")).expect("a chapter")
+    fs::read_to_string(engine_folder().join("../../docs/internals/storage-format.md")).expect("a chapter")
 }
 
-/// Checks the examples in `docs/src/storage-format.md`.
+/// Checks the examples in `docs/internals/storage-format.md`.
 #[test]
 fn the_encoding_matches_the_manual() {
     let written: BTreeSet<String> = KEPT
@@ -331,6 +332,7 @@ fn the_encoding_matches_the_manual() {
         .map(|file| kept(*file))
         .chain([VOID, DATED_BACKUP, level_2::SUPERBLOCK, level_2::SEGMENT, level_2::BACKUP].map(stored))
         .chain([level_3::SUPERBLOCK, level_3::SEGMENT, level_3::BACKUP].map(stored))
+        .chain([level_4::SUPERBLOCK, level_4::SEGMENT, level_4::BACKUP].map(stored))
         .flat_map(|text| text.lines().map(ToString::to_string).collect::<Vec<_>>())
         .collect();
     let is_dump =
@@ -343,7 +345,7 @@ fn the_encoding_matches_the_manual() {
     }
 }
 
-/// Checks the tables in `docs/src/storage-format.md`: each begins at 0, has no gaps, and has the same length
+/// Checks the tables in `docs/internals/storage-format.md`: each begins at 0, has no gaps, and has the same length
 /// as in the code.
 #[test]
 fn the_tables_of_the_manual_match_the_format() {

@@ -1,4 +1,5 @@
-//! A directory has its new format before anything in it needs that: an older program would take it for damaged.
+//! A directory has its new format before anything in it needs that: an older program would take it for
+//! damaged.
 
 use alloc::vec::Vec;
 use core::time::Duration;

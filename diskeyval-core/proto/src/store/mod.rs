@@ -42,6 +42,7 @@ use crate::types::{
 use format::Written;
 use gate::{Durable, Ledger, Receipt};
 pub(crate) use opening::{Opening, Origin, Recalled};
+pub use opening::{ReadFiles, Remark};
 pub(crate) use replay::Replay;
 pub(crate) use salvage::{NextIncarnation, Salvage, Unverified, Verified};
 use wal::Wal;
@@ -144,8 +145,8 @@ impl Storage {
         receipt
     }
 
-    /// Prepares for entries or a state of this level. On a disk, nothing more is written before the directory has the format
-    /// that tells older programs to leave it alone.
+    /// Prepares for entries or a state of this level. On a disk, nothing more is written before the directory
+    /// has the format that tells older programs to leave it alone.
     pub(crate) fn require_format_for(&mut self, level: Level) {
         if let Some(wal) = &mut self.wal {
             wal.require_format(level.disk_format());
@@ -171,7 +172,8 @@ impl Storage {
         self.wal.as_mut().map_or_else(Vec::new, |wal| wal.take_ops(self.idle))
     }
 
-    /// Receives the result of an operation. Returns how long records have waited for that operation, if any have.
+    /// Receives the result of an operation. Returns how long records have waited for that operation, if any
+    /// have.
     pub(crate) fn done(&mut self, op: OpId, result: Result<DiskDone, DiskError>) -> Option<Duration> {
         self.wal.as_mut()?.done(op, result)
     }
@@ -198,7 +200,8 @@ impl Storage {
         self.wal.as_ref()?.busy_since()
     }
 
-    /// Returns the size of the entries that wait for the disk. They stay in memory even if the log has released them.
+    /// Returns the size of the entries that wait for the disk. They stay in memory even if the log has
+    /// released them.
     pub(crate) fn queued_bytes(&self) -> usize {
         self.wal.as_ref().map_or(0, |wal| wal.queued_bytes())
     }

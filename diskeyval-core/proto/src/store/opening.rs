@@ -10,6 +10,10 @@
 //!
 //! `unreferenced.rs` checks files that the superblock does not name. `reset.rs` replaces damaged storage by
 //! new storage. `examine.rs` examines a directory without writing.
+//!
+//! A sync of the old segment would prove nothing if an earlier one has failed, and a torn write in place
+//! would destroy that flush. Segments and snapshots share one counter, so a snapshot can be written again
+//! while its corrupted copy is still named.
 
 mod examine;
 mod reset;
@@ -36,6 +40,7 @@ use crate::types::FileName;
 use crate::types::{
     ClusterId, Damage, EntryId, Incarnation, Index, Instant, NodeId, OpId, StorageFault, Term,
 };
+pub use examine::{ReadFiles, Remark};
 use reset::CompletedReset;
 
 /// The identity of a node, and new random values.
@@ -70,7 +75,7 @@ pub(crate) struct Opening {
     /// A completed reset that was not reported yet.
     begun: Option<CompletedReset>,
     /// Descriptions of what was found. If this is set, nothing is written.
-    descriptions: Option<Vec<(FileName, String)>>,
+    descriptions: Option<Vec<(FileName, Remark)>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -384,8 +389,11 @@ impl Opening {
         if (bytes.len() as u64) < named.size {
             return Err(short_read(FileName::Segment(named.number), bytes.len(), named.size));
         }
-        let Some(scanned) = self.directory.scan(named, bytes) else { return Ok(()) };
-        self.tell(FileName::Segment(named.number), || describe::segment(&scanned));
+        let scanned = match self.descriptions {
+            Some(_) => self.examine_segment(named, bytes),
+            None => self.directory.scan(named, bytes),
+        };
+        let Some(scanned) = scanned else { return Ok(()) };
         self.scanned.push(scanned);
         self.read_next_segment(place + 1)
     }
@@ -445,7 +453,7 @@ impl Opening {
             for file in self.strays.clone() {
                 self.tell(file, || alloc::vec!["nobody names it: it promised nothing".into()]);
             }
-            return self.recall_without_writing();
+            return Ok(());
         }
         // The data that was read may be only in a cache, and the disk may still have another superblock, or
         // none. So the superblock is made durable before any file is created or removed.

@@ -1,5 +1,7 @@
 //! The superblock, which lists the files of a node's storage. It has two slots with the same content, each in
 //! its own block. They are written and synced one after the other, so that a crash damages at most one.
+//!
+//! It also has the id and the incarnation, so a directory that has lost its log still knows its node.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -14,11 +16,11 @@ use crate::bounded::bounded;
 use crate::types::{ClusterId, EntryId, Incarnation, NodeId};
 
 /// The size of the file.
-pub(super) const SIZE: u64 = 2 * BLOCK;
+pub const SIZE: u64 = 2 * BLOCK;
 
-/// The highest version of its format. It is a property of the directory: versions 2 and 3 have the same content as
+/// The highest version of its format. It is a property of the directory: versions 2 to 4 have the same content as
 /// version 1, and keep programs away that do not understand the log or the state.
-pub(super) const FORMAT: u16 = 3;
+pub(super) const FORMAT: u16 = 4;
 
 /// The largest number of segments that can be named at once.
 pub(super) const MAX_SEGMENTS: usize = 120;
@@ -286,9 +288,9 @@ mod tests {
     #[test]
     fn a_slot_of_a_later_format_is_distinguished_from_a_corrupted_one() {
         let mut slot = names(2).encode(1).to_vec();
-        slot[8] = 4;
+        slot[8] = 5;
         let sum = xxh3_64_with_seed(&slot[..SLOT - 8], 1);
         slot[SLOT - 8..].copy_from_slice(&sum.to_le_bytes());
-        assert_eq!(Names::decode(&slot, 1), Err(NoSlot::Newer(4)));
+        assert_eq!(Names::decode(&slot, 1), Err(NoSlot::Newer(5)));
     }
 }

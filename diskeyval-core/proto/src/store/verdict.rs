@@ -49,6 +49,21 @@ pub(super) enum Stop {
 
 /// Scans a segment.
 pub(super) fn scan(named: Named, bytes: &[u8], salt: Salt, incarnation: Incarnation) -> Scanned {
+    scan_with(named, bytes, salt, incarnation, |flush| flush)
+}
+
+/// Scans a segment, and keeps only the headers of its flushes. [`find_chain`] needs no more.
+pub(super) fn scan_headers(named: Named, bytes: &[u8], salt: Salt, incarnation: Incarnation) -> Scanned {
+    scan_with(named, bytes, salt, incarnation, |flush| Flush { records: Vec::new(), ..flush })
+}
+
+fn scan_with(
+    named: Named,
+    bytes: &[u8],
+    salt: Salt,
+    incarnation: Incarnation,
+    kept: fn(Flush) -> Flush,
+) -> Scanned {
     let mut flushes: Vec<Flush> = Vec::new();
     let mut at = 0;
     let stop = loop {
@@ -56,7 +71,7 @@ pub(super) fn scan(named: Named, bytes: &[u8], salt: Salt, incarnation: Incarnat
         match read_flush(named.number, &bytes[from..], at, salt, incarnation) {
             Ok(flush) if follows(&flushes, &flush.header) => {
                 at = flush.header.end();
-                flushes.push(flush);
+                flushes.push(kept(flush));
             }
             Ok(flush) => {
                 break torn(

@@ -359,7 +359,8 @@ impl Wal {
         self.superblock.target.mark = Mark::Anew;
     }
 
-    /// Returns since when a flush has been in progress, or could not be started, while the disk has finished nothing before it.
+    /// Returns since when a flush has been in progress, or could not be started, while the disk has finished
+    /// nothing before it.
     pub(super) fn busy_since(&self) -> Option<Instant> {
         let since = self.flight.as_ref().map(|flight| flight.since).or(self.stuck_since)?;
         Some(since.max(self.advanced_at))
@@ -488,7 +489,8 @@ impl Wal {
                 Written::Head(_) | Written::Ballot { .. } | Written::Seal => {}
             }
         }
-        // A value that is still pending must not be repeated here: older ones in later flushes would follow it.
+        // A value that is still pending must not be repeated here: older ones in later flushes would follow
+        // it.
         let ballot = |record: &Written| match record {
             Written::Ballot { term, vote } => Some((*term, vote.clone())),
             _ => None,

@@ -120,7 +120,8 @@ pub(super) fn certificate(error: &CertificateError) -> String {
     }
 }
 
-/// Returns the hash of a signature algorithm, if the hash is why that may be refused. `id` begins with the object identifier.
+/// Returns the hash of a signature algorithm, if the hash is why that may be refused. `id` begins with the
+/// object identifier.
 fn unsupported_hash(id: &[u8]) -> Option<&'static str> {
     let oid: ObjectIdentifier = Decode::decode(&mut SliceReader::new(id).ok()?).ok()?;
     Some(match oid.to_string().as_str() {
@@ -202,8 +203,8 @@ fn received(alert: AlertDescription) -> String {
             )
         }
         AlertDescription::CertificateExpired => format!(
-            "the other end refuses our certificate, which by its clock has expired or is not valid yet, or an \
-             intermediate that comes with it: {CLOCKS}"
+            "the other end refuses our certificate, which by its clock has expired or is not valid yet, or \
+             an intermediate that comes with it: {CLOCKS}"
         ),
         AlertDescription::CertificateRequired | AlertDescription::NoCertificate => {
             "the other end refuses us, for we presented no certificate: give this end a certificate and a \

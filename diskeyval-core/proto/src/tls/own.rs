@@ -34,8 +34,8 @@ pub(super) fn check_key(key: &CertifiedKey) -> Result<(), Wrong> {
         return Err((
             "cert",
             format!(
-                "its certificates stand in the wrong order: the one that belongs to the key is number {place}: put it \
-                 first, and the intermediates after it"
+                "its certificates stand in the wrong order: the one that belongs to the key is number \
+                 {place}: put it first, and the intermediates after it"
             ),
         ));
     }
@@ -58,7 +58,8 @@ pub(super) fn check_kind(certificate: &CertificateDer<'_>) -> Result<(), Wrong> 
 
 /// Explains why peers would refuse a chain, and names the certificate that is at fault.
 ///
-/// `verify` checks the certificate with some intermediates: against one given issuer, or else against the trusted CAs.
+/// `verify` checks the certificate with some intermediates: against one given issuer, or else against the
+/// trusted CAs.
 pub(super) fn explain_refusal(
     error: Error,
     path: &Path<'_>,
@@ -99,15 +100,18 @@ pub(super) fn explain_refusal(
     }
 }
 
-/// Names a kind of name constraint that rustls does not evaluate, and for which it refuses every name of that kind.
+/// Names a kind of name constraint that rustls does not evaluate, and for which it refuses every name of that
+/// kind.
 fn unsupported_constraint(path: &Path<'_>) -> Option<String> {
     let own = path.members[0].x509.tbs_certificate();
     let names = own.get_extension::<SubjectAltName>().ok().flatten().map(|(_, names)| names.0);
     let names = [names.unwrap_or_default(), vec![GeneralName::DirectoryName(own.subject().clone())]].concat();
     path.members[1..].iter().chain(&path.ca).find_map(|issuer| {
         let (_, constraints) = issuer.x509.tbs_certificate().get_extension::<NameConstraints>().ok()??;
-        let subtrees = constraints.permitted_subtrees.into_iter().chain(constraints.excluded_subtrees).flatten();
-        let mut met = subtrees.filter(|tree| names.iter().any(|name| discriminant(name) == discriminant(&tree.base)));
+        let subtrees =
+            constraints.permitted_subtrees.into_iter().chain(constraints.excluded_subtrees).flatten();
+        let mut met =
+            subtrees.filter(|tree| names.iter().any(|name| discriminant(name) == discriminant(&tree.base)));
         let kind = met.find_map(|tree| match tree.base {
             GeneralName::DnsName(_) | GeneralName::IpAddress(_) => None,
             GeneralName::UniformResourceIdentifier(_) => Some("URIs"),
@@ -116,8 +120,8 @@ fn unsupported_constraint(path: &Path<'_>) -> Option<String> {
             _ => Some("other names"),
         })?;
         Some(format!(
-            "its issuer {} has name constraints on {kind}, which are not supported: use an issuer that constrains only DNS names \
-             and IP addresses",
+            "its issuer {} has name constraints on {kind}, which are not supported: use an issuer that \
+             constrains only DNS names and IP addresses",
             issuer.subject()
         ))
     })

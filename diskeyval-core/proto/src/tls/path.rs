@@ -1,7 +1,7 @@
 //! Finds the certificates of a file that its first one needs.
 //!
-//! rustls says whether it accepts a chain, but not by which path, and it needs the CA. This search names the certificate that is at
-//! fault, and serves the Redis port, whose CA only its clients may have.
+//! rustls says whether it accepts a chain, but not by which path, and it needs the CA. This search names the
+//! certificate that is at fault, and serves the Redis port, whose CA only its clients may have.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -65,7 +65,8 @@ impl<'c> Search<'c> {
         best.unwrap_or(Path { members, ca: None })
     }
 
-    /// Compares the names, and checks the signature if its kind is supported: Redis clients support more kinds.
+    /// Compares the names, and checks the signature if its kind is supported: Redis clients support more
+    /// kinds.
     fn has_signed(&self, issuer: &Parsed, certificate: &Parsed) -> bool {
         let (issuer, signed) = (issuer.x509.tbs_certificate(), &certificate.x509);
         if issuer.subject() != signed.tbs_certificate().issuer() {

@@ -21,8 +21,8 @@ const PRIVATE_KEY: &str = "PRIVATE KEY";
 /// Command that converts an ECDSA key which ring refuses: without the public key, as Java writes it; with a
 /// leading zero in the private key, as GnuTLS writes half of them; or with explicit curve parameters.
 /// `openssl ec` computes the public key; `openssl pkey` would omit it.
-const CONVERT: &str = "`openssl ec -in OLD.pem -param_enc named_curve -conv_form uncompressed | openssl pkcs8 -topk8 \
-                       -nocrypt -out NEW.pem`";
+const CONVERT: &str = "`openssl ec -in OLD.pem -param_enc named_curve -conv_form uncompressed | openssl \
+    pkcs8 -topk8 -nocrypt -out NEW.pem`";
 
 /// Returns all certificates of a text, each with the number of its first line.
 ///
@@ -39,14 +39,14 @@ pub fn certificates(text: &str) -> Result<Vec<(usize, CertificateDer<'static>)>,
             // Skipping it would silently lose a certificate.
             "TRUSTED CERTIFICATE" => {
                 return Err(format!(
-                    "line {line}: a TRUSTED CERTIFICATE is read by OpenSSL alone: `openssl x509 -in OLD.pem -out NEW.pem` \
-                     makes a CERTIFICATE of it"
+                    "line {line}: a TRUSTED CERTIFICATE is read by OpenSSL alone: `openssl x509 -in OLD.pem \
+                     -out NEW.pem` makes a CERTIFICATE of it"
                 ));
             }
             label @ ("PKCS7" | "PKCS #7 SIGNED DATA" | "CMS") => {
                 return Err(format!(
-                    "line {line}: certificates in the form {label} are not read: `openssl pkcs7 -print_certs -in OLD.pem \
-                     -out NEW.pem` writes each as a CERTIFICATE"
+                    "line {line}: certificates in the form {label} are not read: `openssl pkcs7 -print_certs \
+                     -in OLD.pem -out NEW.pem` writes each as a CERTIFICATE"
                 ));
             }
             _ => {}
@@ -139,8 +139,8 @@ impl Section<'_> {
 
 fn encrypted(line: usize) -> String {
     format!(
-        "line {line}: the key is encrypted with a passphrase, and nobody is asked for one: `openssl pkey -in OLD.pem -out \
-         NEW.pem` writes it in the clear"
+        "line {line}: the key is encrypted with a passphrase, and nobody is asked for one: `openssl pkey -in \
+         OLD.pem -out NEW.pem` writes it in the clear"
     )
 }
 
@@ -166,8 +166,8 @@ fn sections(text: &str) -> Result<Vec<Section<'_>>, String> {
             |end: &'_ str| end.strip_prefix("END ")?.strip_prefix(label)?.strip_prefix(DASHES).map(str::len);
         let left = is_end(end).ok_or_else(|| {
             format!(
-                "line {}: `-----END {label}-----` is wanted here, for the {label} that begins on line {line}: copy the \
-                 text anew",
+                "line {}: `-----END {label}-----` is wanted here, for the {label} that begins on line \
+                 {line}: copy the text anew",
                 at(end)
             )
         })?;
@@ -188,8 +188,8 @@ fn next<'t>(text: &'t str, rest: &'t str) -> Result<Option<&'t str>, String> {
             let begin = line.find(BEGIN);
             if was_marker(&line[..begin.unwrap_or(line.len())]) {
                 return Err(format!(
-                    "line {}: this is no whole marker, or the one before it is missing: each BEGIN has its END, with five \
-                     hyphens on both sides: copy the text again",
+                    "line {}: this is no whole marker, or the one before it is missing: each BEGIN has its \
+                     END, with five hyphens on both sides: copy the text again",
                     line_of(text, &text[at..])
                 ));
             }

@@ -1,4 +1,5 @@
-//! The certificates of the Redis port. Its clients use other TLS libraries, and may have a CA that the node lacks.
+//! The certificates of the Redis port. Its clients use other TLS libraries, and may have a CA that the node
+//! lacks.
 
 use alloc::format;
 use alloc::string::String;
@@ -29,7 +30,8 @@ impl PortDates {
     }
 }
 
-/// Checks that the first certificate of a chain belongs to the key, and that it and the intermediates that it needs are valid now.
+/// Checks that the first certificate of a chain belongs to the key, and that it and the intermediates that it
+/// needs are valid now.
 ///
 /// # Errors
 /// The invalid part, `"cert"` or `"key"`, and what is wrong with it.
@@ -60,7 +62,8 @@ pub fn check_port(
     Ok((pair, PortDates { own, ca: CaDates::new(&ca, ca.first()) }))
 }
 
-/// Checks that one of the CA certificates for clients is valid now. An expired one may stay beside its successor.
+/// Checks that one of the CA certificates for clients is valid now. An expired one may stay beside its
+/// successor.
 ///
 /// # Errors
 /// What is wrong with the one that ends last.

@@ -16,7 +16,8 @@ use crate::types::CertificateStatus;
 
 const DAY: i64 = 86_400;
 
-/// When the certificates of a node or client stop being accepted: at the end of the earliest one that is needed.
+/// When the certificates of a node or client stop being accepted: at the end of the earliest one that is
+/// needed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChainEnd {
     pub(super) who: Identity,
@@ -27,10 +28,11 @@ pub struct ChainEnd {
 }
 
 impl ChainEnd {
-    /// Finds the end of a chain. `is_accepted` says whether it has a path to a CA at a time, in seconds since 1970.
+    /// Finds the end of a chain. `is_accepted` says whether it has a path to a CA at a time, in seconds
+    /// since 1970.
     ///
-    /// An intermediate is needed if the chain is refused once it has expired. So spare, renewed and cross-signed ones count as they do
-    /// in a handshake, in any order.
+    /// An intermediate is needed if the chain is refused once it has expired. So spare, renewed and
+    /// cross-signed ones count as they do in a handshake, in any order.
     pub(super) fn find(
         who: Identity,
         chain: &[CertificateDer<'_>],

@@ -5,7 +5,8 @@ use serde::Deserialize;
 /// The tag of `Frame::Client` on the wire.
 const CLIENT_FRAME: u8 = 9;
 
-/// The variant of a [`ClientMessage`](super::ClientMessage). The first bytes of a frame show it, however large the message is.
+/// The variant of a [`ClientMessage`](super::ClientMessage). The first bytes of a frame show it, however
+/// large the message is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 pub(crate) enum ClientTag {
     Hello,

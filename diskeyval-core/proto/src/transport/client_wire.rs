@@ -14,13 +14,13 @@ use super::WriteRejection;
 use crate::bounded::bounded;
 use crate::io::Read;
 use crate::types::{
-    BatchResult, Cause, ClientKey, ClusterId, Description, Index, KeyRange, LeaseId, Lookup, MAX_KNOWN,
-    Member, MemberStatus, NodeId, Position, ReplicaDetails, RevisionAges, Status, StatusSupplement,
-    StoredStatus, Term, Update, Versioned,
+    BatchResult, Cause, ClientKey, ClusterId, Description, Index, KeyRange, LeaseId, Lookup, Lookups,
+    MAX_KNOWN, MAX_OPERATIONS, Member, MemberStatus, NodeId, Position, RangeLookup, RangeQuery,
+    ReplicaDetails, RevisionAges, Status, StatusSupplement, StoredStatus, Term, Update, Versioned,
 };
 
 /// The lowest and highest supported version of these messages: that of the release before, and that of this one.
-pub(crate) const CLIENT_VERSIONS: (u16, u16) = (7, 7);
+pub(crate) const CLIENT_VERSIONS: (u16, u16) = (7, 8);
 
 /// The most keys of one question, and their bytes with three more for each. Every node takes a message of this size.
 pub(crate) const MOST_LOOKED_UP: usize = 1 << 14;
@@ -73,13 +73,13 @@ pub(crate) enum ClientMessage {
     State { bytes: Bytes, done: bool },
     /// For an observer: the leader that the node knows, after the entries that the node has applied. A new term also comes before them.
     LedBy { id: Option<NodeId>, term: Term },
-    /// For an observer: as `Written`, for a write that was refused as that of a member can be.
+    /// As `Written`, for a write that was refused as that of a member can be. A client only gets `NotYet`, for a write of level 4.
     Rejected { seq: u64, attempt: u32, why: Rejection },
     /// From an observer: what people shall see of it, after the welcome and after each change.
     Describe(Box<Description>),
 }
 
-/// Why the write of an observer was refused.
+/// Why a write was refused.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Rejection {
     AsLeader(WriteRejection),
@@ -96,6 +96,7 @@ impl ClientMessage {
                 ClientReply::Updates { updates, .. } => updates.bytes.len(),
                 ClientReply::Status(status) => status.bytes.len(),
                 ClientReply::Keys { keys, .. } => keys.bytes.len(),
+                ClientReply::Reads { keys, ranges, .. } => keys.bytes.len() + ranges.bytes.len(),
                 ClientReply::Gap(_) | ClientReply::Unused4 | ClientReply::Unused6 => 0,
             },
             ClientMessage::ReadBack { value, .. } => value.len(),
@@ -129,6 +130,14 @@ pub(crate) enum ClientQuestion {
         keys: Vec<Bytes>,
         read: Consistency,
     },
+    /// Several keys and ranges of one state. Version 8.
+    Reads {
+        #[serde(deserialize_with = "bounded::<MOST_LOOKED_UP, _, _>")]
+        keys: Vec<Bytes>,
+        #[serde(deserialize_with = "bounded::<MAX_OPERATIONS, _, _>")]
+        ranges: Vec<PartOfRange>,
+        read: Consistency,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -138,6 +147,25 @@ pub(crate) struct PartOfScan {
     pub(crate) reversed: bool,
     pub(crate) keys_only: bool,
     pub(crate) count_only: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct PartOfRange {
+    range: Bounds,
+    limit: u32,
+    reversed: bool,
+}
+
+impl From<&RangeQuery> for PartOfRange {
+    fn from(query: &RangeQuery) -> PartOfRange {
+        PartOfRange { range: (&query.range).into(), limit: query.limit, reversed: query.reversed }
+    }
+}
+
+impl From<PartOfRange> for RangeQuery {
+    fn from(PartOfRange { range, limit, reversed }: PartOfRange) -> RangeQuery {
+        RangeQuery { range: range.into(), reversed, limit }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -167,9 +195,36 @@ pub(crate) enum ClientReply {
     Unused6,
     /// A list of one.
     Status(Packed<(ReplicaDetails, StatusSupplement, NodeStatus)>),
+    /// In the order of the question. Version 8.
+    Reads {
+        revision: u64,
+        keys: Packed<FoundKey>,
+        ranges: Packed<FoundRange>,
+    },
 }
 
 impl ClientReply {
+    /// Returns the reply to a question for keys and ranges. Without a range, it is one that every version has.
+    pub(crate) fn of_lookups(Lookups { revision, keys, ranges }: Lookups) -> ClientReply {
+        let keys = Packed::of(&keys.into_iter().map(Into::into).collect::<Vec<_>>());
+        if ranges.is_empty() {
+            return ClientReply::Keys { revision, keys };
+        }
+        let ranges = Packed::of(&ranges.into_iter().map(Into::into).collect::<Vec<_>>());
+        ClientReply::Reads { revision, keys, ranges }
+    }
+
+    /// Returns the keys and ranges in this reply, if it has them.
+    pub(crate) fn lookups(&self) -> Option<Lookups> {
+        let (revision, keys, ranges) = match self {
+            ClientReply::Keys { revision, keys } => (*revision, keys, Vec::new()),
+            ClientReply::Reads { revision, keys, ranges } => (*revision, keys, ranges.unpack()?),
+            _ => return None,
+        };
+        let keys = keys.unpack()?.into_iter().map(Into::into).collect();
+        Some(Lookups { revision, keys, ranges: ranges.into_iter().map(Into::into).collect() })
+    }
+
     /// Returns the reply to the question for the status.
     pub(crate) fn of_status(mut status: Status) -> ClientReply {
         status.trouble = status.trouble.take().or(status.sick_members.pop().map(|(_, text)| text));
@@ -212,6 +267,24 @@ impl From<FoundKey> for Lookup {
             FoundKey::Found(found) => Lookup::Found(found.into()),
             FoundKey::LeftOut => Lookup::LeftOut,
         }
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct FoundRange {
+    count: u64,
+    pairs: Vec<(Bytes, FoundKey)>,
+}
+
+impl From<RangeLookup> for FoundRange {
+    fn from(RangeLookup { count, pairs }: RangeLookup) -> FoundRange {
+        FoundRange { count, pairs: pairs.into_iter().map(|(key, found)| (key, found.into())).collect() }
+    }
+}
+
+impl From<FoundRange> for RangeLookup {
+    fn from(FoundRange { count, pairs }: FoundRange) -> RangeLookup {
+        RangeLookup { count, pairs: pairs.into_iter().map(|(key, found)| (key, found.into())).collect() }
     }
 }
 
@@ -333,7 +406,8 @@ impl From<Read> for Consistency {
         match read {
             Read::Linearizable => Consistency::Linearizable,
             Read::Lease => Consistency::Lease,
-            Read::Local => Consistency::Local,
+            // The revision travels as the one that the client has seen.
+            Read::Local | Read::AtLeast(_) => Consistency::Local,
         }
     }
 }
@@ -363,10 +437,7 @@ impl From<&KeyRange> for Bounds {
 
 impl From<Bounds> for KeyRange {
     fn from(Bounds { start, end }: Bounds) -> KeyRange {
-        match end {
-            Some(end) => KeyRange::between(start, end),
-            None => KeyRange::from_key(start),
-        }
+        KeyRange::new(start, end)
     }
 }
 

@@ -12,18 +12,17 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
-use super::client_wire::{CLIENT_VERSIONS, ClientMessage, MOST_LOOKED_UP_BYTES};
-use super::frame::{FrameDecoder, TooLarge};
+use super::client_wire::{CLIENT_VERSIONS, ClientMessage, Failure, MOST_LOOKED_UP_BYTES};
+use super::frame::{FrameDecoder, LENGTH, TooLarge};
 use super::link::take_bytes;
 use super::wire::{self, Frame};
 use super::{Delivery, Transport};
+use crate::config::{ClientAccess, MAX_FRAME};
 use crate::identity::Identity;
 use crate::io::Effect;
 use crate::mutants::mutate;
 use crate::small::SmallMap;
-use crate::types::{
-    ClientAccess, ClientKey, CloseReason, ConnId, Description, Index, Instant, Member, Membership,
-};
+use crate::types::{ClientKey, CloseReason, ConnId, Description, Index, Instant, Level, Member, Membership};
 pub(crate) use observers::Queued;
 use observers::{Feed, Observers};
 
@@ -66,6 +65,8 @@ struct ClientLink {
     /// The entry of the members that it knows.
     members: Index,
     decoder: FrameDecoder,
+    /// The bytes of a write that was refused for its size, and that are still to come.
+    refused_bytes: usize,
     /// Answers that wait until it has read earlier ones.
     answers: VecDeque<Queued>,
     /// The last turn has left answers in that queue.
@@ -88,6 +89,7 @@ impl ClientLink {
             key: None,
             process: None,
             members: Index(0),
+            refused_bytes: 0,
             decoder: FrameDecoder::new(MAX_HELLO),
             answers: VecDeque::new(),
             is_behind: false,
@@ -281,10 +283,14 @@ impl Transport {
         let Some(link) = self.clients.links.get_mut(&conn) else { return };
         link.decoder.push(bytes);
         while let Some(link) = self.clients.links.get_mut(&conn) {
+            if link.refused_bytes > 0 {
+                (link.refused_bytes, link.last_received) =
+                    (link.decoder.discard(link.refused_bytes), self.now);
+            }
             let frame = match link.decoder.next() {
                 Ok(None) => {
                     // The pings of the client wait for its long message.
-                    if link.decoder.is_in_long_frame()
+                    if (link.decoder.is_in_long_frame() || link.refused_bytes > 0)
                         && link.key.is_some()
                         && self.now.since(link.last_read) >= PING_EVERY
                         && link.unsent + link.out.len() == 0
@@ -294,6 +300,21 @@ impl Transport {
                     return;
                 }
                 Ok(Some(body)) => Frame::parse(&body).map_err(|_| CloseReason::Malformed),
+                // A client does not know the limits of its node. After a close, it would send the write again until its timeout.
+                Err(TooLarge { size, limit }) if link.key.is_some() && size <= MAX_FRAME => {
+                    let Some(start) = link.decoder.start_of_body(wire::START_OF_CLIENT_WRITE) else { return };
+                    if let Some((seq, attempt)) = wire::numbers_of_client_write(&start) {
+                        link.refused_bytes = LENGTH + size;
+                        let (limit, max_value) = (self.limits.largest_write(), self.limits.max_value);
+                        let why = alloc::format!(
+                            "the write has {size} bytes, and the limit is {limit}, or {max_value} for a value"
+                        );
+                        let result = Err(Failure::Refused(why, false));
+                        self.clients.answer(conn, ClientMessage::Written { seq, attempt, result });
+                        continue;
+                    }
+                    Err(CloseReason::FrameTooLarge { size, limit })
+                }
                 Err(TooLarge { size, limit }) => Err(CloseReason::FrameTooLarge { size, limit }),
             };
             link.last_received = self.now;
@@ -313,7 +334,7 @@ impl Transport {
                 if link.key.is_none() && !key.is_reserved() =>
             {
                 let who = Identity::Client(link.name.clone());
-                let version = self.common_version(who, versions)?;
+                let version = self.common_version(who, versions, CLIENT_VERSIONS.0)?;
                 if let Some(why) = self.clients.refusal.clone() {
                     if let (Some(link), Some(members)) =
                         (self.clients.links.get_mut(&conn), &self.clients.redirect)
@@ -340,9 +361,9 @@ impl Transport {
     }
 
     /// Returns the highest version that a client and this node both speak. If there is none, the operator of the node learns it, too.
-    fn common_version(&mut self, who: Identity, theirs: (u16, u16)) -> Result<u16, CloseReason> {
-        let version = CLIENT_VERSIONS.1.min(theirs.1);
-        if version < CLIENT_VERSIONS.0.max(theirs.0) {
+    fn common_version(&mut self, who: Identity, theirs: (u16, u16), lowest: u16) -> Result<u16, CloseReason> {
+        let version = Level::of_protocol(self.highest_version()).client_version().min(theirs.1);
+        if version < lowest.max(theirs.0) {
             self.report_refusal(who, CloseReason::Version { theirs });
             return Err(CloseReason::Version { theirs });
         }

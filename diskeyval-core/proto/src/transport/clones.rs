@@ -24,26 +24,28 @@ impl Transport {
         result
     }
 
-    /// Closes a connection unless both ends are known to be originals, and returns `true` then. A peer that is no copy tries again.
+    /// Closes a connection unless both ends are known to be originals, and returns `true` then. A peer that
+    /// is no copy tries again.
     pub(super) fn refuse_copy(&mut self, conn: ConnId, hello: &Hello) -> bool {
         if hello.cluster.is_none() || hello.cluster != self.hello.cluster {
             return false;
         }
         match self.check_process(&hello.node, hello.incarnation, hello.boot) {
-            _ if self.original().is_some() => self.shut(conn, CloseReason::NotServing, true),
+            _ if self.original().is_some() => self.close(conn, CloseReason::NotServing),
             Authenticity::Original => return false,
-            Authenticity::Unknown => self.shut(conn, CloseReason::Replaced, true),
+            Authenticity::Unknown => self.close(conn, CloseReason::Replaced),
             Authenticity::Cloned(original) => {
                 if let Some(link) = self.links.get_mut(&conn) {
                     wire::write_goodbye(&mut link.out, &alloc::format!("{COPY_OF}{original}"));
                 }
-                self.shut(conn, CloseReason::NameInUse { holder: hello.incarnation }, false);
+                self.close_without_goodbye(conn, CloseReason::NameInUse { holder: hello.incarnation });
             }
         }
         true
     }
 
-    /// Takes the goodbye of a member that has found the original of this process. That member forgets this when it restarts.
+    /// Takes the goodbye of a member that has found the original of this process. That member forgets this
+    /// when it restarts.
     pub(super) fn note_original(&mut self, goodbye: &str) {
         let original = goodbye.strip_prefix(COPY_OF).and_then(|address| address.parse().ok());
         if let Some((replicas, original)) = self.replicas.as_mut().zip(original) {
@@ -61,7 +63,7 @@ impl Transport {
         let Hello { incarnation, boot, cluster: Some(_), .. } = self.hello else { return };
         if let Authenticity::Cloned(_) = self.check_process(&self.hello.node.clone(), incarnation, boot) {
             let links: Vec<ConnId> = self.peers.values().filter_map(|peer| peer.link).collect();
-            links.into_iter().for_each(|conn| self.shut(conn, CloseReason::NotServing, true));
+            links.into_iter().for_each(|conn| self.close(conn, CloseReason::NotServing));
         }
     }
 }

@@ -41,7 +41,7 @@ impl Transport {
     pub(crate) fn close_all(&mut self, why: &CloseReason) {
         let conns: Vec<ConnId> = self.links.keys().copied().collect();
         for conn in conns {
-            self.shut(conn, why.clone(), true);
+            self.close(conn, why.clone());
         }
         self.serve_clients(Some(why.clone()));
         self.idle = None;

@@ -3,8 +3,9 @@
 //! A stream may be split anywhere. A frame within one piece is returned without a copy.
 
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use crate::mutants::{Mutant, is};
 
@@ -56,6 +57,28 @@ impl FrameDecoder {
     /// Returns `true` if a long frame has begun to arrive. Call this after all complete frames were taken.
     pub(crate) fn is_in_long_frame(&self) -> bool {
         self.partial.len() >= LONG
+    }
+
+    /// Returns the first `len` bytes of the next body, if they have arrived. It may be beyond the limit.
+    pub(crate) fn start_of_body(&self, len: usize) -> Option<Vec<u8>> {
+        let unread = self.partial.iter().chain(self.pieces.iter().flatten());
+        Some(unread.skip(LENGTH).take(len).copied().collect()).filter(|start: &Vec<u8>| start.len() == len)
+    }
+
+    /// Drops up to `count` bytes of the stream. Returns how many of them have not arrived yet.
+    pub(crate) fn discard(&mut self, mut count: usize) -> usize {
+        let dropped = count.min(self.partial.len());
+        self.partial.advance(dropped);
+        count -= dropped;
+        while count > 0
+            && let Some(mut piece) = self.pieces.pop_front()
+        {
+            count -= piece.split_to(count.min(piece.len())).len();
+            if !piece.is_empty() {
+                self.pieces.push_front(piece);
+            }
+        }
+        count
     }
 
     /// Returns the body of the next frame, if it is complete. Nothing is allocated for a frame beyond the

@@ -8,12 +8,13 @@ use super::link::{Partner, Phase, check_hello};
 use super::service::Service;
 use super::wire::{self, Frame, Hello, VERSIONS};
 use super::{ClientMessage, Delivery, Dial, MAX_BACK_OFF, PeerState, Transport};
+use crate::config::MAX_FRAME;
 use crate::fleet::names::Authenticity;
 use crate::identity::Identity;
 use crate::io::{Event, Origin};
 use crate::mutants::{Mutant, is, mutate};
 use crate::types::error::PUT_BACK;
-use crate::types::{CloseReason, ConnId, MAX_FRAME, Membership, NodeId};
+use crate::types::{CloseReason, ConnId, Membership, NodeId};
 
 /// How many election timeouts one of two processes with the same node id stays linked if there is no
 /// leader. After that, the other one gets its turn.
@@ -128,7 +129,7 @@ impl Transport {
             // Both ends come to the same decision about which link is kept. The first one to decide
             // notifies the other.
             (_, Frame::Goodbye { reason }) if reason == CloseReason::Replaced.to_string() => {
-                self.shut(conn, CloseReason::Replaced, false);
+                self.close_without_goodbye(conn, CloseReason::Replaced);
             }
             // Only a peer that has completed the handshake can know this.
             (Phase::Up(_) | Phase::AwaitConfirm(_), Frame::Goodbye { reason })
@@ -141,7 +142,7 @@ impl Transport {
                     let by_provisional = by_provisional(&link.who);
                     self.delivered.push_back(Delivery::Superseded { by_provisional });
                 }
-                self.shut(conn, CloseReason::Goodbye(reason), false);
+                self.close_without_goodbye(conn, CloseReason::Goodbye(reason));
             }
             // The peer may have applied less than this node, and refer to a time before this node was
             // added, or added again.
@@ -154,13 +155,13 @@ impl Transport {
             }
             (Phase::Up(_), Frame::Goodbye { reason }) if reason.ends_with(PUT_BACK) => {
                 self.has_lost_entries = true;
-                self.shut(conn, CloseReason::Goodbye(reason), false);
+                self.close_without_goodbye(conn, CloseReason::Goodbye(reason));
             }
             (Phase::AwaitWelcome, Frame::Goodbye { reason }) => {
                 self.note_original(&reason);
-                self.shut(conn, CloseReason::Goodbye(reason), false);
+                self.close_without_goodbye(conn, CloseReason::Goodbye(reason));
             }
-            (_, Frame::Goodbye { reason }) => self.shut(conn, CloseReason::Goodbye(reason), false),
+            (_, Frame::Goodbye { reason }) => self.close_without_goodbye(conn, CloseReason::Goodbye(reason)),
             _ => return Err(CloseReason::OutOfPlace),
         }
         Ok(())
@@ -240,7 +241,8 @@ impl Transport {
                 let is_seated = |members: &Membership| members.admits(&who, process.incarnation);
                 (members.is_some_and(is_seated), process.named)
             };
-            // Followers only ping each other. If this node leads, or may have to elect a leader, it needs to know sooner.
+            // Followers only ping each other. If this node leads, or may have to elect a leader, it needs to
+            // know sooner.
             let expects_only_pings =
                 self.leadership.is_known && self.now < self.leadership.followers_answer_from;
             let silence_timeout = if expects_only_pings { self.timeouts.rpc } else { self.timeouts.election };
@@ -266,7 +268,7 @@ impl Transport {
                 Ordering::Greater => false,
             };
             if holder.boot == partner.boot && gives_way {
-                self.shut(conn, CloseReason::Replaced, true);
+                self.close(conn, CloseReason::Replaced);
                 return Ok(());
             }
             if old.is_outdated() {
@@ -306,6 +308,6 @@ impl Transport {
         if is(Mutant::ReplacedLinkIsHeard) {
             return;
         }
-        self.shut(conn, CloseReason::Replaced, true);
+        self.close(conn, CloseReason::Replaced);
     }
 }

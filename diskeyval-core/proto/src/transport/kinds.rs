@@ -27,10 +27,11 @@ const OTHER_KINDS: &[(usize, &str)] = &[
     (31, "removed"),
     (34, "client"),
     (38, "probe"),
+    (47, "stored"),
 ];
 
 /// The number of kinds.
-const COUNT: usize = 47;
+const COUNT: usize = 48;
 
 impl Frame {
     /// The names of all kinds, by their numbers.
@@ -65,6 +66,7 @@ impl Frame {
                 LeaderMessage::TimeoutNow { .. } => 8,
                 LeaderMessage::Snapshot(_) => 22,
                 LeaderMessage::Offer { .. } => 26,
+                LeaderMessage::Stored { .. } => 47,
             },
             Frame::Raft(Received::DurableMessage(durable_message)) => match durable_message {
                 DurableMessage::VoteRequest(request) if request.pre => 9,

@@ -59,8 +59,8 @@ pub(super) enum Phase {
     AwaitWelcome,
     /// This node has accepted the hello. The peer may still refuse the welcome.
     AwaitConfirm(Partner),
-    /// This node has sent its part of a probe. `dial` is `None` if the peer has dialled. Once the peer has `said` who it is, its
-    /// details may follow.
+    /// This node has sent its part of a probe. `dial` is `None` if the peer has dialled. Once the peer has
+    /// `said` who it is, its details may follow.
     AwaitProbe { dial: Option<DialId>, said: Option<Box<(Probe, Introduction)>> },
     /// The handshake is complete.
     Up(Partner),
@@ -239,7 +239,8 @@ impl Link {
     }
 }
 
-/// Empties a send buffer. A large one is replaced, so that a connection does not keep memory for its largest message.
+/// Empties a send buffer. A large one is replaced, so that a connection does not keep memory for its largest
+/// message.
 #[inline]
 pub(super) fn take_bytes(out: &mut BytesMut) -> Bytes {
     let bytes = out.split().freeze();

@@ -1,6 +1,9 @@
-//! Probes: short connections in which two nodes only say who they are. Discovery gives addresses, and probes give their ids.
+//! Probes: short connections in which two nodes only say who they are. Discovery gives addresses, and probes
+//! give their ids.
 //!
 //! A probe never becomes a link, so it needs no membership, and a node can probe itself.
+//!
+//! A probe is a frame of its own, because a hello cannot gain fields.
 
 use alloc::boxed::Box;
 use alloc::string::{String, ToString};
@@ -8,6 +11,7 @@ use alloc::vec::Vec;
 
 use super::link::{Link, Phase};
 use super::{Dial, MIN_BACK_OFF, Service, Transport, wire};
+use crate::config::{SILENT_GRACE_FACTOR, Settings};
 use crate::fleet::init::Intent;
 use crate::fleet::replicas::{
     Introduction, Pace, Placement, Probe, ProbeDetails, Replica, ReplicaState, Replicas, order,
@@ -17,8 +21,7 @@ use crate::io::Effect;
 use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
 use crate::types::{
-    Address, CloseReason, ClusterId, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId, SILENT_GRACE_FACTOR,
-    Settings, StorageKind,
+    Address, CloseReason, ClusterId, ConnId, DialId, EntryId, MAX_LEARNERS, NodeId, StorageKind,
 };
 
 pub(super) fn replicas_of(settings: &Settings) -> Option<Box<Replicas>> {
@@ -44,7 +47,8 @@ impl Transport {
     /// Takes the addresses that discovery has found.
     pub(crate) fn discovered(&mut self, mut addresses: Vec<Address>, trouble: Option<String>) {
         if let Some(replicas) = &mut self.replicas {
-            // If not all fit, those that are left out are spread over the list, and hardly all members are among them.
+            // If not all fit, those that are left out are spread over the list, and hardly all members are
+            // among them.
             addresses.small_sort_by_cached_key(|address| order(address, self.hello.boot));
             replicas.list(addresses, trouble, self.now);
             self.idle = None;
@@ -69,7 +73,8 @@ impl Transport {
         self.discovery().is_none_or(|replicas| replicas.name_means_cluster(&self.hello.cluster_name, belongs))
     }
 
-    /// Returns the other replicas that have answered as members of a cluster with the name and the storage of this node.
+    /// Returns the other replicas that have answered as members of a cluster with the name and the storage of
+    /// this node.
     pub(crate) fn found_members(&self) -> impl Iterator<Item = (&Address, &Replica, ClusterId)> {
         let wire::Hello { node, cluster_name, storage, .. } = &self.hello;
         let answered = self.discovery().into_iter().flat_map(Replicas::answered);
@@ -155,7 +160,8 @@ impl Transport {
         }
     }
 
-    /// Returns the address at which probes reach this node or a linked member, unless that node reports an address itself.
+    /// Returns the address at which probes reach this node or a linked member, unless that node reports an
+    /// address itself.
     pub(crate) fn probed_address(&self, id: &NodeId) -> Option<&Address> {
         let boot = match *id == self.hello.node {
             true => self.hello.address.is_none().then_some(self.hello.boot),
@@ -222,7 +228,8 @@ impl Transport {
     /// Sends the first frame of a probe.
     fn send_probe(&mut self, conn: ConnId, next: Phase) {
         let mut own = self.own_probe();
-        // Replicas take `InCluster` for a member. Only another cluster has to know that it cannot admit an observer.
+        // Replicas take `InCluster` for a member. Only another cluster has to know that it cannot admit an
+        // observer.
         let is_foreign = matches!(&next, Phase::AwaitProbe { said: Some(said), .. } if said.0.is_of_another_cluster_than(&own));
         if self.is_outside && !is_foreign {
             own.state = ReplicaState::Waiting;
@@ -232,7 +239,8 @@ impl Transport {
         wire::write_probe(&mut link.out, own);
     }
 
-    /// Sends the other frames, once the peer has said who it is. A replica that has just met a cluster so reports its address at once.
+    /// Sends the other frames, once the peer has said who it is. A replica that has just met a cluster so
+    /// reports its address at once.
     fn send_details(&mut self, conn: ConnId) {
         let mut details = self
             .discovery()
@@ -273,7 +281,8 @@ impl Transport {
 
     /// Answers the probe of another node.
     pub(super) fn answer_probe(&mut self, conn: ConnId, from: &NodeId, said: Probe) {
-        // A replica that ends must not be admitted again. So it answers only a successor that it has not found yet.
+        // A replica that ends must not be admitted again. So it answers only a successor that it has not
+        // found yet.
         let is_found = |replicas: &Replicas| {
             said.cluster().is_some() || replicas.answered().any(|(_, one)| one.probe.boot == said.boot)
         };
@@ -341,7 +350,7 @@ impl Transport {
         self.note_data(&from, &probe, observed);
         // Without an intent, the other end closes the connection.
         if !(is_answer && self.heeds_intents()) {
-            self.shut(conn, CloseReason::Replaced, false);
+            self.close_without_goodbye(conn, CloseReason::Replaced);
         }
     }
 
@@ -358,11 +367,12 @@ impl Transport {
         {
             said.1.intent = intent;
         }
-        self.shut(conn, CloseReason::Replaced, false);
+        self.close_without_goodbye(conn, CloseReason::Replaced);
     }
 
-    /// A probe has ended. It has no version, and a node that is too old for a link closes it after fewer frames. That answer counts,
-    /// too: otherwise new replicas could bootstrap a cluster beside old ones that have data.
+    /// A probe has ended. It has no version, and a node that is too old for a link closes it after fewer
+    /// frames. That answer counts, too: otherwise new replicas could bootstrap a cluster beside old ones that
+    /// have data.
     pub(super) fn probe_closed(
         &mut self,
         dial: Option<DialId>,

@@ -22,7 +22,8 @@ const MAX_PROVISIONAL: usize = MAX_KNOWN;
 /// The members that this node knows.
 #[derive(Clone, Debug, Hash)]
 pub(super) struct KnownMembers {
-    /// The initial members and their configured addresses; with discovery, the addresses at which probes have found nodes.
+    /// The initial members and their configured addresses; with discovery, the addresses at which probes have
+    /// found nodes.
     pub(super) listed: SmallMap<NodeId, Address>,
     /// The latest membership in the log, applied or not, and its entry. The entry is reset when a
     /// membership is applied, since the members that left in between are no longer known.
@@ -146,7 +147,7 @@ impl Transport {
         let conns: alloc::vec::Vec<ConnId> =
             self.links.iter().filter(|(_, link)| is_met(link)).map(|(conn, _)| *conn).collect();
         for conn in conns {
-            self.shut(conn, why.clone(), true);
+            self.close(conn, why.clone());
         }
         self.peers.remove(id);
     }
@@ -158,7 +159,8 @@ impl Transport {
         let place = |entry: EntryId| (entry.term, entry.index);
         let is_expected = self.members.is_applied(&hello.node);
         mutate!(is_expected, AppliedMembersAreStrangers => false, RemovedIsWelcome => true);
-        // A replica without a cluster knows no members, and any founder or leader may call, unless the name means another cluster.
+        // A replica without a cluster knows no members, and any founder or leader may call, unless the name
+        // means another cluster.
         if self.replicas.is_some()
             && self.hello.cluster.is_none()
             && hello.configuration != EntryId::default()

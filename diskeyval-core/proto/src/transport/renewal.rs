@@ -24,7 +24,7 @@ impl Transport {
         let unmet: Vec<ConnId> =
             self.links.iter().filter(|(_, link)| link.partner().is_none()).map(|(conn, _)| *conn).collect();
         for conn in unmet {
-            self.shut(conn, CloseReason::Renewed, true);
+            self.close(conn, CloseReason::Renewed);
         }
         let until = self.now + self.timeouts.rpc;
         for peer in self.peers.values_mut() {
@@ -43,7 +43,7 @@ impl Transport {
             self.links.iter().filter(|(_, link)| link.is_over(self.now)).map(|(conn, _)| *conn).collect();
         mutate!(over, RenewedLinkIsKept => Vec::new());
         for conn in over {
-            self.shut(conn, CloseReason::Renewed, true);
+            self.close(conn, CloseReason::Renewed);
         }
     }
 }

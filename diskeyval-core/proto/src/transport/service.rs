@@ -1,7 +1,7 @@
 //! The messages between nodes besides consensus, in one table.
 //!
 //! A new message is a variant at the end of [`Service`], with its row. It also needs a line in `inspect/print.rs`, in
-//! `fuzz/src/write.rs` and in `docs/src/wire-format.md`.
+//! `fuzz/src/write.rs` and in `docs/internals/wire-format.md`.
 
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -4,8 +4,9 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::*;
+use crate::config::Config;
 use crate::prng::Seed;
-use crate::types::{Config, Seat};
+use crate::types::Seat;
 
 /// A transport and its effects.
 pub(super) struct Endpoint {
@@ -165,7 +166,7 @@ fn only_members_get_a_link() {
 
 /// A lagging node accepts those that have replaced its peers, but no node that knows less than itself.
 /// | a node | was removed | be told so, and be refused; if it claims a newer membership, the next row applies |
-/// | a node | is in no membership that this node knows of | connect, and be refused; stay as a provisional peer, if it says that it belongs to this cluster and knows of a newer membership ([Members](membership.md)) |
+/// | a node | is in no membership that this node knows of | connect, and be refused; stay as a provisional peer, if it says that it belongs to this cluster and knows of a newer membership |
 #[test]
 fn an_unknown_node_with_a_newer_membership_becomes_a_provisional_peer() {
     let of = |ids: &[&str]| {
@@ -263,7 +264,7 @@ fn a_node_learns_from_a_goodbye_that_it_lost_entries() {
     let (mut a, mut b) = (end("a", &["b"], 1), end("b", &["a"], 2));
     connect(&mut a, &mut b, ConnId(1));
     carry(&mut a, &mut b, ConnId(1));
-    a.transport.cut(&id("b"), CloseReason::WentBack { acknowledged: Index(7) });
+    a.transport.close_after_bad_message(&id("b"), CloseReason::WentBack { acknowledged: Index(7) });
     carry(&mut a, &mut b, ConnId(1));
     assert!(b.transport.has_lost_entries && !a.transport.has_lost_entries);
 }
@@ -511,7 +512,8 @@ fn a_second_process_with_a_node_id_is_refused_until_the_first_is_silent() {
     carry(&mut second, &mut b, ConnId(2));
     assert_eq!(b.closed(ConnId(2)), Some(CloseReason::NameInUse { holder: Incarnation(1) }));
     assert_eq!(b.closed(ConnId(1)), None);
-    // The first process was silent for an election timeout. Followers only ping each other, less often than that.
+    // The first process was silent for an election timeout. Followers only ping each other, less often than
+    // that.
     b.transport.wake(Instant::ZERO + Duration::from_secs(11));
     b.transport.set_leader(true, false);
     let mut second = end("a", &["b"], 3);
@@ -736,7 +738,7 @@ fn a_provisional_peer_is_dropped_with_its_link() {
     connect(&mut b, &mut a, ConnId(1));
     carry(&mut a, &mut b, ConnId(1));
     assert!(a.linked("guest"));
-    b.transport.shut(ConnId(1), CloseReason::Replaced, true);
+    b.transport.close(ConnId(1), CloseReason::Replaced);
     carry(&mut a, &mut b, ConnId(1));
     assert!(!a.transport.peers.contains_key(&id("guest")));
 }

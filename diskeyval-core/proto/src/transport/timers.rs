@@ -81,7 +81,7 @@ impl Transport {
                 CloseReason::NotReading => self.metrics.links_not_reading += 1,
                 _ => self.metrics.links_silent += 1,
             }
-            self.shut(conn, why, true);
+            self.close(conn, why);
         }
         for link in self.links.values_mut() {
             if link.partner().is_some() && self.now.since(link.spoke) >= self.timeouts.rpc / 3 {
@@ -97,7 +97,7 @@ impl Transport {
     /// Closes the link to a member, to get rid of the bytes that are queued on it.
     pub(crate) fn reconnect(&mut self, peer: &NodeId) {
         if let Some(conn) = self.peers.get(peer).and_then(|peer| peer.link) {
-            self.shut(conn, CloseReason::Replaced, true);
+            self.close(conn, CloseReason::Replaced);
         }
     }
 

@@ -97,7 +97,8 @@ impl Transport {
         trouble.unwrap_or_else(|| "not reached yet".into())
     }
 
-    /// Returns `true` if a member has no link, and its machine has refused the last dial. Its process is gone then, not paused.
+    /// Returns `true` if a member has no link, and its machine has refused the last dial. Its process is gone
+    /// then, not paused.
     pub(crate) fn is_gone(&self, peer: &NodeId) -> bool {
         let trouble =
             self.peers.get(peer).filter(|peer| peer.link.is_none()).and_then(|peer| peer.trouble.as_ref());

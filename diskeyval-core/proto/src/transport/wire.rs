@@ -2,6 +2,9 @@
 //!
 //! New kinds are only added at the end. The version that two nodes agree on in the handshake decides which
 //! kinds they may use.
+//!
+//! Decoding a message allocates at most twice its size, plus a constant, so that a peer cannot multiply the
+//! memory that it costs.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -223,6 +226,18 @@ pub(crate) fn write_client(out: &mut BytesMut, message: ClientMessage) {
     write_frame(out, &Head::Client(message), &[]);
 }
 
+/// So many bytes of a frame with a write of a client have all its numbers.
+pub(crate) const START_OF_CLIENT_WRITE: usize = 160;
+
+/// Returns the `seq` and `attempt` of a [`ClientMessage::Write`], from the first bytes of its frame.
+pub(crate) fn numbers_of_client_write(start: &[u8]) -> Option<(u64, u32)> {
+    /// The places of [`Head::Client`] and [`ClientMessage::Write`] among their variants.
+    const VARIANTS: [u32; 2] = [9, 3];
+    let ((variants, attempt, _within, _entry_len), entry) =
+        postcard::take_from_bytes::<([u32; 2], u32, u64, u64)>(start).ok()?;
+    Some((crate::types::Entry::seq_of_batch(entry).filter(|_| variants == VARIANTS)?, attempt))
+}
+
 /// Notifies the peer that this entry has removed it. A goodbye follows.
 pub(crate) fn write_removed(out: &mut BytesMut, by: Index) {
     write_frame(out, &Head::Removed { by }, &[]);
@@ -324,7 +339,7 @@ mod tests {
         assert_eq!(parsed, Ok(Frame::Raft(Received::LeaderMessage(leader_message, Vec::new()))));
     }
 
-    /// The examples of `docs/src/wire-format.md`.
+    /// The examples of `docs/internals/wire-format.md`.
     #[test]
     fn messages_are_encoded_as_in_the_manual() {
         let mut out = BytesMut::new();
@@ -340,7 +355,13 @@ mod tests {
         );
         let head = [16, 0, 0, 0, 5, 4, 3, 9, 1, 1, 40, 2, 5, 6, 1];
         assert_eq!(out[..], [&head[..], b"state"].concat());
-        assert_eq!(crate::types::MAX_FRAME, 33_886_208);
+        assert_eq!(crate::config::MAX_FRAME, 33_886_208);
+    }
+
+    #[test]
+    fn stored_is_encoded_as_in_the_manual() {
+        let stored = Outgoing::LeaderMessage(LeaderMessage::Stored { term: Term(3), index: Index(7) }, 0);
+        assert_eq!(body(|b| write_raft(b, stored, core::iter::empty()))[..], [5, 6, 3, 7]);
     }
 
     #[test]

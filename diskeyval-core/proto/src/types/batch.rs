@@ -3,6 +3,7 @@
 //! A batch is encoded when it is created, and stays bytes until it is applied. So it takes no more memory than its bytes in
 //! the log and on the way there, however many operations it has.
 
+mod append;
 mod client;
 mod encoding;
 mod patch;
@@ -19,7 +20,8 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Expect, Expiry, Found, IntoBytes, LeaseId, Level};
+use super::{Expect, Expiry, Found, IntoBytes, KeyRange, LeaseId, Level};
+pub use append::{appended_from, appended_key, prefix_of_appended};
 pub(crate) use client::{ClientKey, ClientNumber, ClientWrite};
 pub(crate) use encoding::Operations;
 pub use patch::{Kept, Patch};
@@ -30,6 +32,8 @@ pub use result::{BatchResult, OpResult};
 
 /// The largest number of operations in a batch.
 pub const MAX_OPERATIONS: usize = 1024;
+
+const EMPTY_BOUNDS: &str = "has bounds that no number fits";
 
 /// Several operations that are applied together, in order, as one log entry. Each one sees the changes of those before it.
 ///
@@ -89,6 +93,15 @@ pub enum Action {
     Lease(LeaseAction),
     /// Changes parts of the value. It does not match if the key is absent, or if its value is too short for the patch.
     Patch(Patch, Expiry),
+    /// Checks the number of keys in the range that starts with this one.
+    CheckCount {
+        /// The first key after the range, if it has an upper bound.
+        end: Option<Bytes>,
+        /// The bounds of the number, which are included.
+        within: (u64, u64),
+    },
+    /// Sets a new key, whose last digits are filled in when the batch is applied (`batch/append.rs`).
+    Append(Bytes, Expiry),
 }
 
 /// What an operation does to a lease. Nodes send these for their programs.
@@ -105,7 +118,7 @@ pub enum LeaseAction {
 impl Action {
     /// Returns `true` if an operation that does not match ends even an independent batch.
     pub(crate) fn is_check(&self) -> bool {
-        matches!(self, Action::Check | Action::CheckNone)
+        matches!(self, Action::Check | Action::CheckNone | Action::CheckCount { .. })
     }
 }
 
@@ -147,6 +160,37 @@ impl Op {
         Op::new(prefix, Action::CheckNone)
     }
 
+    /// Checks that the number of keys in a range lies within bounds, and changes nothing. Otherwise the rest of the batch is not
+    /// carried out, and the result is [`OpResult::OutOfRange`] with the number. The cost does not depend on the size of the range.
+    ///
+    /// ```
+    /// # use diskeyval_proto as diskeyval_core;
+    /// use diskeyval_core::{Batch, KeyRange, Op};
+    ///
+    /// let at_most_ten = Batch::from([Op::check_count(KeyRange::prefix("seats/"), 0..=9), Op::set("seats/ann", "")]);
+    /// ```
+    pub fn check_count(range: KeyRange, within: RangeInclusive<u64>) -> Op {
+        let mistake = if range.is_reversed() {
+            Some("has a range that ends before it starts: exchange its bounds")
+        } else if within.is_empty() {
+            Some(EMPTY_BOUNDS)
+        } else {
+            None
+        };
+        let action = Action::CheckCount { end: range.end().cloned(), within: within.into_inner() };
+        Op { mistake, ..Op::new(range.start().clone(), action) }
+    }
+
+    /// Sets a new key whose name is the prefix and 20 hexadecimal digits: 16 for the revision of the batch, and 4 that number its
+    /// appends. So the keys of a prefix sort in the order of their commits. [`BatchResult::appended`] returns the name.
+    ///
+    /// It does not match if a key would sort at or above the new one among the appended keys, as after an import into a new cluster.
+    #[doc(alias = "versionstamp")]
+    #[doc(alias = "sequential")]
+    pub fn append(prefix: impl IntoBytes, value: impl IntoBytes) -> Op {
+        Op::new(appended_key(&prefix.into_bytes(), 0, 0), Action::Append(value.into_bytes(), Expiry::Never))
+    }
+
     /// Sets a key to a value. It never expires, unless [`expires`](Op::expires) says so.
     #[doc(alias = "put")]
     pub fn set(key: impl IntoBytes, value: impl IntoBytes) -> Op {
@@ -176,6 +220,7 @@ impl Op {
     /// Returns the level of a log entry with this operation.
     fn level(&self) -> Level {
         match (&self.action, &self.condition) {
+            (Action::CheckCount { .. } | Action::Append(..), _) => Level::Four,
             (Action::Patch(..), _) | (_, Some(Condition::AbsentSince(_))) => Level::Three,
             _ => Level::Two,
         }
@@ -187,10 +232,13 @@ impl Op {
             Action::Lease(LeaseAction::Renew(lease) | LeaseAction::Revoke(lease))
             | Action::Set(_, Expiry::Lease(lease))
             | Action::Patch(_, Expiry::Lease(lease))
+            | Action::Append(_, Expiry::Lease(lease))
             | Action::Expire(Expiry::Lease(lease)) => Some(*lease),
             Action::Lease(LeaseAction::Grant(_))
             | Action::Set(..)
             | Action::Patch(..)
+            | Action::Append(..)
+            | Action::CheckCount { .. }
             | Action::Expire(_)
             | Action::Check
             | Action::CheckNone
@@ -211,7 +259,7 @@ impl Op {
         Op::new(key, Action::Add { by, within: None })
     }
 
-    /// Lets the key of a [`set`](Op::set) expire.
+    /// Lets the key of a [`set`](Op::set) or an [`append`](Op::append) expire.
     ///
     /// ```
     /// # use diskeyval_proto as diskeyval_core;
@@ -224,10 +272,10 @@ impl Op {
     #[doc(alias = "ttl")]
     pub fn expires(self, expiry: impl Into<Expiry>) -> Op {
         match self.action {
-            Action::Set(..) => self.with_expiry(expiry.into()),
+            Action::Set(..) | Action::Append(..) => self.with_expiry(expiry.into()),
             _ => Op {
                 mistake: Some(
-                    "has an expiry, and only `set` takes one: add an `expire`, or call `add_expiring`",
+                    "has an expiry, and only `set` and `append` take one: add an `expire`, or call `add_expiring`",
                 ),
                 ..self
             },
@@ -237,7 +285,9 @@ impl Op {
     fn with_expiry(mut self, expiry: Expiry) -> Op {
         match expiry.checked() {
             Ok(checked) => match &mut self.action {
-                Action::Set(_, expiry) | Action::Expire(expiry) => *expiry = checked,
+                Action::Set(_, expiry) | Action::Append(_, expiry) | Action::Expire(expiry) => {
+                    *expiry = checked
+                }
                 _ => {}
             },
             Err(mistake) => self.mistake = Some(mistake),
@@ -261,6 +311,10 @@ impl Op {
         if self.condition.replace(condition).is_some() {
             self.mistake = Some("has two conditions: add a `check` for the other one");
         }
+        if matches!(self.action, Action::CheckCount { .. } | Action::Append(..)) {
+            self.mistake =
+                Some("has a condition, which `check_count` and `append` do not take: add a `check`");
+        }
         self
     }
 
@@ -268,7 +322,7 @@ impl Op {
     #[must_use]
     pub fn within(mut self, bounds: RangeInclusive<i64>) -> Op {
         match &mut self.action {
-            Action::Add { .. } if bounds.is_empty() => self.mistake = Some("has bounds that no number fits"),
+            Action::Add { .. } if bounds.is_empty() => self.mistake = Some(EMPTY_BOUNDS),
             Action::Add { within, .. } => *within = Some((*bounds.start(), *bounds.end())),
             _ => self.mistake = Some("has bounds, and only `add` takes them"),
         }
@@ -322,22 +376,29 @@ impl From<Operations> for Batch {
 /// Returns what is wrong with these operations, whatever the store contains.
 fn mistake(ops: &[Op]) -> Option<String> {
     if ops.is_empty() {
-        return Some("it has no operation".into());
+        return Some("the batch has no operation".into());
     }
     if ops.len() > MAX_OPERATIONS {
-        return Some(format!("it has {} operations, and the limit is {MAX_OPERATIONS}", ops.len()));
+        return Some(format!(
+            "the batch has {} operations, and the limit is {MAX_OPERATIONS}: split it",
+            ops.len()
+        ));
     }
     // The checks of each key since its last change. They concern the same state of it.
     let mut checks: BTreeMap<&Bytes, &Expect> = BTreeMap::new();
     for (place, op) in ops.iter().enumerate() {
         let nth = place + 1;
         if let Some(mistake) = op.mistake {
-            return Some(format!("its operation {nth} {mistake}"));
+            // Calls such as `set_with` send one operation, and their callers know of no batch.
+            if ops.len() == 1 {
+                return Some(format!("the write {mistake}"));
+            }
+            return Some(format!("operation {nth} {mistake}"));
         }
         match (&op.action, &op.condition) {
             (Action::Check, Some(Condition::Is(expect))) => {
                 if checks.insert(&op.key, expect).is_some_and(|other| other.excludes(expect)) {
-                    return Some(format!("its operation {nth} contradicts an earlier check of the same key"));
+                    return Some(format!("operation {nth} contradicts an earlier check of the same key"));
                 }
             }
             _ => _ = checks.remove(&op.key),
@@ -434,10 +495,17 @@ mod tests {
         refused(Op::add("k", 1).within(core::ops::RangeInclusive::new(2, 1)), "bounds that no number fits");
         refused(Op::set("k", "v").only_if(Expect::Absent).only_if_exists(), "two conditions");
         refused(Op::check("k", Expect::Absent).only_if_exists(), "two conditions");
-        refused(Op::set("k", "v").expires(Duration::ZERO), "between 10 ms and 10 years");
+        refused(
+            Op::set("k", "v").expires(Duration::ZERO),
+            "the write has a time to live that is not between",
+        );
+        refused(Op::check_count(KeyRange::between("b", "a"), 0..=1), "ends before it starts");
+        refused(Op::check_count(KeyRange::all(), RangeInclusive::new(2, 1)), "bounds that no number fits");
+        refused(Op::check_count(KeyRange::all(), 0..=1).only_if_exists(), "do not take");
+        refused(Op::append("feed/", "v").only_if(Expect::Absent), "do not take");
         refused(Op::expire("k", Duration::MAX), "between 10 ms and 10 years");
         refused(Op::expire("k", Expiry::Keep), "changes nothing");
-        refused(Op::add("k", 1).expires(Duration::from_secs(1)), "only `set` takes one");
+        refused(Op::add("k", 1).expires(Duration::from_secs(1)), "only `set` and `append` take one");
     }
 
     #[test]

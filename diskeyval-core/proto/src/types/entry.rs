@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{
     Action, ClientWrite, ClusterId, Command, Expect, Incarnation, LeaseAction, Level, Membership, NodeId,
-    Operations, StorageKind, Term, compact, state_bytes,
+    Operations, Term, compact, state_bytes,
 };
 
 /// Content of a log entry.
@@ -48,6 +48,15 @@ pub(crate) struct Owner {
     pub(crate) incarnation: Incarnation,
     /// Random number of the process: a restarted process has the same stored state, but another session.
     pub(crate) boot: u128,
+}
+
+/// Storage of the log. All members of a cluster have the same kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) enum StorageKind {
+    /// Memory-only: the log is lost when the process ends.
+    Memory,
+    /// The log is on disk.
+    Disk,
 }
 
 /// First entry of every log: cluster id and initial members.
@@ -320,6 +329,14 @@ impl Entry {
         Ok(Entry { term, bytes, payload })
     }
 
+    /// Returns the number of a batch, from the first bytes of its entry.
+    pub(crate) fn seq_of_batch(start: &[u8]) -> Option<u64> {
+        match postcard::from_bytes::<(Term, Head)>(start) {
+            Ok((_, Head::Batch(head))) => Some(head.seq),
+            _ => None,
+        }
+    }
+
     /// Returns the size of the entry in a log.
     pub(crate) fn size(&self) -> usize {
         self.bytes.len() + OVERHEAD
@@ -574,7 +591,7 @@ mod tests {
         }
     }
 
-    /// The examples of `docs/src/wire-format.md`.
+    /// The examples of `docs/internals/wire-format.md`.
     #[test]
     fn the_encoding_matches_the_manual() {
         assert_eq!(Entry::new(Term(5), Payload::Noop).bytes[..], [5, 1]);

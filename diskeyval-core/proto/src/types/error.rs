@@ -103,13 +103,13 @@ pub enum Refusal {
         /// do the pages of a client's other scans.
         limit: &'static str,
     },
-    /// A key, a value or a batch is longer than allowed.
+    /// A key, a value or a batch is longer than allowed, or a range has more keys than a transaction can read.
     TooLarge {
-        /// `key`, `value` or `batch`.
+        /// `key`, `value`, `batch` or `range`.
         what: &'static str,
-        /// Its size in bytes.
+        /// Its size in bytes. Of a range, the keys that were found until the limit was passed.
         size: usize,
-        /// The limit in bytes.
+        /// The limit, in the same unit.
         limit: usize,
     },
     /// No majority responded within the time limit.
@@ -141,14 +141,19 @@ pub enum Refusal {
     Damaged(Damage),
     /// The cluster ended the session of this node before the write was applied.
     SessionEnded,
-    /// The cluster takes no such write yet. Only during an upgrade: a leader of the release before refuses the first batch, lease or
-    /// lock of a cluster while the members change, or if it cannot tell that each of them understands it.
+    /// The cluster takes no such write yet. Only during an upgrade: the first count or append of a cluster is refused
+    /// unless the leader knows that every member understands it.
     #[doc(alias = "upgrade")]
     NotYet {
         /// The nodes that are in the way, and why.
         why: String,
     },
-    /// The operations of a batch make no sense together, whatever the store contains.
+    /// An addition or an append cannot take effect on the keys as they are. Nothing of its transaction was written.
+    NotApplied {
+        /// The key, what is in the way, and what to do.
+        why: String,
+    },
+    /// A write, a batch or a transaction is invalid, whatever the store contains.
     BadBatch {
         /// What is wrong.
         why: String,
@@ -227,7 +232,7 @@ pub enum Refusal {
         /// How many of its commits did not match.
         attempts: u32,
     },
-    /// A transaction of a remote client has read a key that the client still has to fetch. Its function is then called again, so
+    /// A transaction of a remote client has read a key or range that the client still has to fetch. Its function is then called again, so
     /// only that function sees this error.
     NotFetched,
     /// The thread of this node has not run until the time limit had passed, for example because the log of the program blocks.
@@ -261,6 +266,10 @@ impl fmt::Display for Refusal {
             Refusal::Overloaded { limit } => {
                 write!(f, "overloaded (limit `{limit}`): slow down and try again")
             }
+            Refusal::TooLarge { what: "range", limit, .. } => write!(
+                f,
+                "the range has more than the {limit} keys that a transaction can read: give its scan a lower `limit`, or use `count`"
+            ),
             Refusal::TooLarge { what, size, limit } => {
                 write!(f, "the {what} has {size} bytes, and the limit is {limit}")
             }
@@ -282,8 +291,8 @@ impl fmt::Display for Refusal {
             }
             Refusal::Damaged(damage) => write!(f, "this node does not vote, replicate or serve: {damage}"),
             Refusal::SessionEnded => f.write_str("the cluster has ended this node's session"),
-            Refusal::NotYet { why } => write!(f, "this cluster takes no batches, leases or locks yet: {why}"),
-            Refusal::BadBatch { why } => write!(f, "the batch makes no sense: {why}"),
+            Refusal::NotYet { why } => write!(f, "this cluster takes no such request yet: {why}; finish the upgrade of all nodes, and try again"),
+            Refusal::BadBatch { why } | Refusal::NotApplied { why } => f.write_str(why),
             Refusal::BadTtl { given } => {
                 write!(f, "a time to live of {given:?} is not possible: use 10 ms to 10 years")
             }
@@ -544,6 +553,8 @@ pub enum ConfigError {
     },
     /// The password for Redis clients is empty. Everybody could give it.
     EmptyRedisPassword,
+    /// A port for Redis clients is configured, and the program was built without the feature `redis`.
+    NoRedis,
     /// TLS 1.2 is allowed for Redis clients, and the program was built without it.
     NoTls12,
     /// `alone` is set beside discovery or peers.
@@ -615,6 +626,10 @@ impl fmt::Display for ConfigError {
             ConfigError::EmptyPrefix { name } => write!(
                 f,
                 "the prefix in `{name}=` is empty, which would allow all keys: is a variable not set? To allow all keys, give `{name}`"
+            ),
+            ConfigError::NoRedis => f.write_str(
+                "this program has no port for Redis clients: build it with the feature `redis` of diskeyval, \
+                 or remove the option `redis` (DISKEYVAL_REDIS)",
             ),
             ConfigError::NoTls12 => {
                 f.write_str("this program has no TLS 1.2: build it with the feature `tls12` of diskeyval, or remove the option `tls12`")

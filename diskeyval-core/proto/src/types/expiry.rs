@@ -62,7 +62,7 @@ impl Expiry {
     }
 }
 
-/// The end of the sentence that begins with "its operation 2".
+/// The end of the sentence that begins with "the write" or "operation 2".
 pub(crate) const WRONG_TTL: &str = "has a time to live that is not between 10 ms and 10 years";
 
 /// An expiry in a log entry.

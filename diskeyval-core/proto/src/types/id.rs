@@ -12,6 +12,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::mutants::mutate;
 use crate::types::ConfigError;
 
+/// The id of a node that runs alone.
+pub(crate) const ID_OF_ALONE: &str = "alone";
+
+/// The name of its cluster. The directory stores it, so no replica of a real cluster starts from that directory.
+pub(crate) const CLUSTER_OF_ALONE: &str = "a node that runs alone";
+
 /// Id of a node: 1 to 63 of `A-Z a-z 0-9 _ . -`, compared byte for byte. `client` is reserved.
 #[derive(Clone)]
 pub struct NodeId {

@@ -58,6 +58,43 @@ impl KeyRange {
         KeyRange { start: start.into_bytes(), end: Some(end.into_bytes()) }
     }
 
+    /// Returns the part of this range whose keys are greater than `key`. With the last key that was read, this is a cursor.
+    ///
+    /// ```
+    /// # use diskeyval_proto as diskeyval_core;
+    /// use diskeyval_core::KeyRange;
+    ///
+    /// let unread = KeyRange::prefix("feed/").after("feed/7");
+    /// assert!(unread.contains(b"feed/8") && !unread.contains(b"feed/7"));
+    /// ```
+    #[must_use]
+    #[doc(alias = "cursor")]
+    pub fn after(self, key: impl IntoBytes) -> KeyRange {
+        let next = KeyRange::one(key).end.unwrap_or_default();
+        // A key above the range leaves an empty range, not a reversed one.
+        let next = match &self.end {
+            Some(end) => next.min(end.clone()),
+            None => next,
+        };
+        KeyRange { start: self.start.max(next), end: self.end }
+    }
+
+    /// Returns the part of this range whose keys are less than `key`: the cursor of a [reversed](crate::Scan::reversed) scan.
+    #[must_use]
+    pub fn before(self, key: impl IntoBytes) -> KeyRange {
+        let key = key.into_bytes().max(self.start.clone());
+        let end = match self.end {
+            Some(end) => end.min(key),
+            None => key,
+        };
+        KeyRange { start: self.start, end: Some(end) }
+    }
+
+    /// Creates a range from its lower bound, and its upper bound if it has one.
+    pub(crate) fn new(start: Bytes, end: Option<Bytes>) -> KeyRange {
+        KeyRange { start, end }
+    }
+
     /// All keys from `start` on.
     pub(crate) fn from_key(start: Bytes) -> KeyRange {
         KeyRange { start, end: None }
@@ -95,12 +132,7 @@ impl KeyRange {
 
     /// The part of the range after a key, or before it.
     pub(crate) fn rest(&self, key: &Bytes, reversed: bool) -> KeyRange {
-        match reversed {
-            true => KeyRange { start: self.start.clone(), end: Some(key.clone()) },
-            false => {
-                KeyRange { start: KeyRange::one(key.clone()).end.unwrap_or_default(), end: self.end.clone() }
-            }
-        }
+        if reversed { self.clone().before(key.clone()) } else { self.clone().after(key.clone()) }
     }
 }
 
@@ -154,6 +186,25 @@ mod tests {
         for other in [KeyRange::all(), KeyRange::one("jobs"), KeyRange::from_key("jobs/a".into())] {
             assert!(!other.is_within(&jobs), "{other:?}");
         }
+    }
+
+    #[test]
+    fn a_cursor_never_widens_or_reverses_a_range() {
+        let keys = ["", "a", "b", "b\0", "c", "d", "e"];
+        for range in [KeyRange::between("b", "d"), KeyRange::from_key("b".into())] {
+            for cursor in keys {
+                let after = range.clone().after(cursor);
+                let before = range.clone().before(cursor);
+                assert!(!after.is_reversed() && !before.is_reversed(), "{cursor:?}");
+                for key in keys {
+                    let is_inside = range.contains(key.as_bytes());
+                    assert_eq!(after.contains(key.as_bytes()), is_inside && key > cursor);
+                    assert_eq!(before.contains(key.as_bytes()), is_inside && key < cursor);
+                }
+            }
+        }
+        let mistake = KeyRange::between("d", "b");
+        assert!(mistake.clone().after("c").is_reversed() && mistake.before("c").is_reversed());
     }
 
     #[test]

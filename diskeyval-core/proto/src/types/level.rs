@@ -12,11 +12,13 @@ pub(crate) enum Level {
     Two,
     /// Also patches of values, and the condition that a key has been absent since a revision.
     Three,
+    /// Also checks of the number of keys in a range, and appends. Only a program that asks for one of them raises a cluster to it.
+    Four,
 }
 
 impl Level {
     /// The level of this program.
-    pub(crate) const HIGHEST: Level = Level::Three;
+    pub(crate) const HIGHEST: Level = Level::Four;
 
     /// The highest level that every supported protocol version has.
     pub(crate) const SHARED: Level = Level::Three;
@@ -32,6 +34,7 @@ impl Level {
             Level::One => 1,
             Level::Two => 2,
             Level::Three => 3,
+            Level::Four => 4,
         }
     }
 
@@ -39,6 +42,15 @@ impl Level {
     pub(crate) fn protocol(self) -> u16 {
         match self {
             Level::One | Level::Two | Level::Three => 6,
+            Level::Four => 7,
+        }
+    }
+
+    /// Returns the first supported version of the messages of clients and observers whose programs understand this level.
+    pub(crate) fn client_version(self) -> u16 {
+        match self {
+            Level::One | Level::Two | Level::Three => 7,
+            Level::Four => 8,
         }
     }
 

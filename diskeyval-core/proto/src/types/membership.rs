@@ -15,8 +15,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::bounded::bounded;
 use crate::mutants::mutate;
-use crate::types::{Address, EntryId, Incarnation, MAX_MEMBERS, NodeId};
+use crate::types::{Address, EntryId, Incarnation, NodeId};
 pub use change::{Member, MemberChange};
+
+/// Largest number of voters in a cluster. There can be as many learners.
+pub const MAX_MEMBERS: usize = 7;
 
 /// Largest number of learners in a cluster.
 pub(crate) const MAX_LEARNERS: usize = MAX_MEMBERS;

@@ -1,4 +1,7 @@
 //! What replicas tell each other for the sake of people. No decision depends on it.
+//!
+//! A host name travels beside the id and not in it, because a directory keeps its id when it moves to another
+//! host.
 
 use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString};
@@ -6,11 +9,25 @@ use alloc::vec::Vec;
 
 use serde::{Deserialize, Serialize};
 
-use super::{MemberRole, MemberStatus, NodeId, Status, is_zone};
+use super::{MemberRole, MemberStatus, NodeId, Status};
 use crate::bounded::bounded;
 
 const MAX_SECRETS: usize = 4;
 const MAX_OBSERVERS: usize = 256;
+
+/// The longest name of a zone, in bytes.
+const MAX_ZONE: usize = 63;
+
+/// Returns `true` if a text can be the name of a zone.
+pub(crate) fn is_zone(name: &str) -> bool {
+    name.len() <= MAX_ZONE && is_machine(name)
+}
+
+/// Returns `true` if a text can be the name of a machine. It may be as long as a DNS name.
+pub(crate) fn is_machine(name: &str) -> bool {
+    (1..=253).contains(&name.len())
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
+}
 
 /// A replica in its own words.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -51,6 +68,7 @@ impl Description {
             quota_bytes: None,
             matched: None,
             heard: None,
+            round_trip: None,
             version,
             lag: None,
             snapshot_bytes: None,

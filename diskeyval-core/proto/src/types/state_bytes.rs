@@ -7,6 +7,9 @@ pub(crate) const OVERHEAD: usize = 200;
 /// different releases have to count alike.
 pub(crate) const SAVED_BY_PACKING: usize = OVERHEAD - 24;
 
+/// Largest key that any member can be configured to accept.
+pub(crate) const MAX_KEY: usize = 1 << 16;
+
 /// The length of the longest counter. No value counts as shorter, so adding to a counter never grows the state.
 const LEAST_VALUE: usize = 20;
 
@@ -22,7 +25,7 @@ pub(crate) fn of_expiry(key: usize) -> usize {
 
 /// Returns the most by which a batch can grow the state, without decoding the batch.
 pub(crate) fn most_of_batch(operations: usize, encoded: usize) -> usize {
-    let keys = encoded.min(operations.saturating_mul(super::config::MAX_KEY));
+    let keys = encoded.min(operations.saturating_mul(MAX_KEY));
     encoded + keys + operations * (of_pair(0, 0) + of_expiry(0))
 }
 

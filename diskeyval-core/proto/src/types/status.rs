@@ -116,7 +116,7 @@ pub struct DiscoveryStatus {
     pub addresses: Vec<String>,
     /// The latest decisions of this node, the oldest first. The leader decides about members.
     pub decisions: Vec<String>,
-    /// What keeps this node from founding or joining a cluster, or from mending it.
+    /// What keeps this node from bootstrapping or joining a cluster, or from mending it.
     pub obstacles: Vec<String>,
     /// The number of voters that the cluster shall have.
     pub voters: usize,
@@ -314,6 +314,11 @@ pub struct MemberStatus {
     #[doc(alias = "last_contact")]
     #[serde(rename = "heardMs", serialize_with = "as_millis")]
     pub heard: Option<Duration>,
+    /// The last round trip to it, with the time in queues; in JSON as microseconds. A member measures that every few seconds, while it
+    /// is connected. `None` at a remote client.
+    #[doc(alias = "rtt")]
+    #[serde(rename = "roundTripUs", serialize_with = "as_micros", skip_serializing_if = "Option::is_none")]
+    pub round_trip: Option<Duration>,
     /// Version of its program, such as `0.2.0`, while it is connected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
@@ -360,6 +365,10 @@ fn as_millis<S: serde::Serializer>(value: &Option<Duration>, serializer: S) -> R
         Some(span) => serializer.serialize_u64(u64::try_from(span.as_millis()).unwrap_or(u64::MAX)),
         None => serializer.serialize_none(),
     }
+}
+
+fn as_micros<S: serde::Serializer>(value: &Option<Duration>, serializer: S) -> Result<S::Ok, S::Error> {
+    value.map(|span| u64::try_from(span.as_micros()).unwrap_or(u64::MAX)).serialize(serializer)
 }
 
 /// Counters decide nothing, so engines that differ only in them have the same hash.

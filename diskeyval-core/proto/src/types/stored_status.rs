@@ -122,6 +122,8 @@ struct StoredMember {
     matched: Option<Index>,
     heard: Option<Duration>,
     #[serde(skip)]
+    round_trip: Option<Duration>,
+    #[serde(skip)]
     version: Option<String>,
     #[serde(skip)]
     lag: Option<u64>,

@@ -1,4 +1,5 @@
-//! The checks that every command passes, whichever path it takes afterwards: rights, reserved keys and limits.
+//! The checks that every command passes, whichever path it takes afterwards: rights, reserved keys and
+//! limits.
 
 use alloc::borrow::Cow;
 use alloc::format;
@@ -27,7 +28,8 @@ fn not_allowed(command: &str) -> Failure {
 }
 
 impl Caller {
-    /// Checks that the user may send a request, that it names no reserved key, and that what it writes is within the limits.
+    /// Checks that the user may send a request, that it names no reserved key, and that what it writes is
+    /// within the limits.
     pub(crate) fn admit(&self, command: &Command, words: &[Bytes], limits: Limits) -> Result<(), Failure> {
         let (keyspace, writes) = (&self.keyspace, command.writes());
         if writes && keyspace.user.as_ref().is_some_and(|user| user.only_reads()) {

@@ -1,4 +1,5 @@
-//! A map of limited size that all clients share. When it is full, the client with the most entries loses its oldest.
+//! A map of limited size that all clients share. When it is full, the client with the most entries loses its
+//! oldest.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -10,7 +11,7 @@ const MAX_BYTES: usize = 16 << 20;
 const OVERHEAD: usize = 256;
 
 /// The owner of the entries of closed connections. A pool may go on with them on another connection.
-pub(crate) const NOBODY: ClientId = ClientId(u64::MAX);
+const NOBODY: ClientId = ClientId(u64::MAX);
 
 /// So many of the latest entries of a closed connection are evicted last.
 const KEPT_AFTER_CLOSE: usize = 16;

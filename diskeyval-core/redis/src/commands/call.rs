@@ -8,11 +8,14 @@ use diskeyval_proto::Instant;
 use diskeyval_proto::internal::{Mutant, ViewExt, is, is_lock_key};
 
 use super::admission::Caller;
+use super::block::Multi;
+pub(super) use super::effort::Interrupt;
+use super::effort::{BYTES_PER_STEP, COMMAND, ITEM, WORD};
 use super::shared::Shared;
 use super::table::{self, Command, Run};
 use super::{flush, scripts, writes};
-use crate::protocol::{Failure, Outcome, Reply, Words};
-use crate::transaction::{Transaction, WatchedKey};
+use crate::protocol::{Failure, Outcome, Reply};
+use crate::transaction::Transaction;
 
 /// There is always room for a reply of so many bytes.
 pub(crate) const SMALL_REPLY: usize = 64 << 10;
@@ -32,32 +35,16 @@ pub(crate) struct Call<'t> {
     pub(crate) listing_places: Vec<usize>,
 }
 
-/// Why a script has ended its whole request.
-#[derive(Clone, Copy, Debug)]
-#[cfg_attr(not(feature = "scripts"), expect(dead_code, reason = "only scripts interrupt"))]
-pub(super) enum Interrupt {
-    /// The script takes too long to run between the requests of other clients.
-    NeedsThread,
-    /// The time is over, perhaps because the machine is slow or was paused.
-    OutOfTime,
-}
-
 /// Why a request was not carried out. It has had no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Postponed {
-    /// Its result may depend on uncommitted changes that it would not see, or be caused by them. It needs a transaction without any.
+    /// Its result may depend on uncommitted changes that it would not see, or be caused by them. It needs a
+    /// transaction without any.
     NeedsOwnTransaction,
     /// It changes a key again, and so belongs into the next transaction.
     ChangesAgain,
-    /// It has a long script.
+    /// It takes too long to run between the requests of other clients.
     NeedsThread,
-}
-
-/// The commands between `MULTI` and `EXEC`, and the keys that must not have changed.
-#[derive(Debug)]
-pub(crate) struct Multi {
-    pub(crate) commands: Vec<Words>,
-    pub(crate) watched: Vec<WatchedKey>,
 }
 
 impl<'t> Call<'t> {
@@ -92,25 +79,37 @@ impl<'t> Call<'t> {
         })
     }
 
-    /// Carries out a `MULTI` block as one request. The replies to [commands of the server](Run::Server) are left null.
+    /// Carries out a `MULTI` block as one request. The replies to [commands of the server](Run::Server) are
+    /// left null.
     pub(crate) fn multi(&mut self, multi: &Multi) -> Result<Reply, Postponed> {
         self.request(|call| {
             if !multi.watched.iter().all(|watched| call.keys.is_unchanged(watched)) {
                 return Ok(Reply::NullArray);
             }
+            call.shared.effort.foresee(multi.commands.steps())?;
             let (mut replies, mut size) = (Vec::with_capacity(multi.commands.len()), 0_usize);
-            for words in &multi.commands {
+            for words in multi.commands.iter() {
                 let listings = call.keys.listings;
-                let reply = call.reply_to(words);
-                call.listing_places.extend((call.keys.listings > listings).then_some(replies.len()));
-                call.interrupt
-                    .take_if(|why| matches!(why, Interrupt::OutOfTime) && is(Mutant::TimeLimitIsScriptError));
-                if call.interrupt.is_some() {
+                let mut reply = call.reply_to(&words);
+                if call.keys.listings > listings {
+                    call.listing_places.push(replies.len());
+                }
+                if matches!(call.interrupt, Some(Interrupt::OutOfTime)) && is(Mutant::TimeLimitIsScriptError)
+                {
+                    call.interrupt = None;
+                }
+                if call.interrupt.is_some() || call.shared.effort.is_interrupted() {
                     break;
                 }
-                size = size.saturating_add(reply.size());
+                let bytes = reply.size();
+                size = size.saturating_add(bytes);
                 call.check_reply_size(size)?;
                 call.keys.check_memory()?;
+                // Otherwise the replies could keep each version of an edited value.
+                if call.keys.copied > 0 {
+                    call.shared.effort.note(bytes);
+                    reply.detach();
+                }
                 replies.push(reply);
             }
             Ok(Reply::Array(replies))
@@ -121,14 +120,11 @@ impl<'t> Call<'t> {
     fn request(&mut self, carry_out: impl FnOnce(&mut Self) -> Outcome) -> Result<Reply, Postponed> {
         let (follows_changes, database) = (self.keys.needs_commit(), self.caller.keyspace.database);
         self.script_start = None;
+        self.shared.effort.begin();
         let outcome = carry_out(self);
         let is_shared = follows_changes || self.keys.depends_on_others;
-        let outcome = match self.interrupt.take() {
-            Some(Interrupt::NeedsThread) => Err(Postponed::NeedsThread),
-            Some(Interrupt::OutOfTime) => Ok(Err(
-                "TRYAGAIN the request has no effect: its scripts took more than a second on this machine"
-                    .into(),
-            )),
+        let outcome = match self.interrupt.take().or(self.shared.effort.interrupt) {
+            Some(interrupt) => interrupt.refusal().map(Err).ok_or(Postponed::NeedsThread),
             None if self.keys.changes_again => Err(Postponed::ChangesAgain),
             None => match self.keys.check_size(is_shared).and(outcome) {
                 Err(_) if is_shared => Err(Postponed::NeedsOwnTransaction),
@@ -153,27 +149,32 @@ impl<'t> Call<'t> {
 
     /// Carries out one command of a request or of a script.
     pub(super) fn run(&mut self, command: &Command, words: &[Bytes]) -> Outcome {
+        self.shared.effort.charge(COMMAND + words.len() * WORD)?;
         self.caller.admit(command, words, self.keys.limits)?;
         let words = &self.caller.resolve(command, words)[..];
         for place in command.keys(words.len()).filter(|place| command.writes_key(*place)) {
             self.protect_lock(&words[place])?;
         }
-        match command.run {
+        let copied = self.keys.copied;
+        let outcome = match command.run {
             Run::Read(run) | Run::Info(run) | Run::Update(run) => run(self, words),
             Run::Write(write) => writes::in_transaction(self, write, words),
             Run::Local(run) => run(self.shared, &mut self.caller, words),
             Run::Script => scripts::eval(self, command.name, words),
             Run::Flush => flush::in_transaction(self, words),
             Run::Server(_) => Ok(Reply::Null),
-        }
+        };
+        let items = outcome.as_ref().map_or(0, Reply::items);
+        self.shared.effort.note(items * ITEM + (self.keys.copied - copied) / BYTES_PER_STEP);
+        outcome
     }
 
     /// Refuses to change the key of a lock of a program. Two processes could hold the lock afterwards.
     pub(super) fn protect_lock(&mut self, key: &Bytes) -> Result<(), Failure> {
-        match is_lock_key(key) && self.keys.get(key).is_some() && self.keys.view.has_lease(key) {
-            true => Err("ERR the key belongs to a lock of a program: Redis clients cannot change it".into()),
-            false => Ok(()),
+        if is_lock_key(key) && self.keys.get(key).is_some() && self.keys.view.has_lease(key) {
+            return Err("ERR the key belongs to a lock of a program: Redis clients cannot change it".into());
         }
+        Ok(())
     }
 
     /// Returns the most bytes that a reply can have now.
@@ -188,9 +189,14 @@ impl<'t> Call<'t> {
         Err(match self.shared.settings.buffer_bytes() {
             limit if size <= limit => {
                 self.shared.has_lacked_room = true;
-                "TRYAGAIN the answer is too large while others have not read theirs (limit `bufferBytes`)".into()
+                "TRYAGAIN the answer is too large while others have not read theirs (limit `bufferBytes`)"
+                    .into()
             }
-            limit => format!("ERR the answer has {size} bytes, and the limit is {limit} (`bufferBytes`): ask for less at once").into(),
+            limit => format!(
+                "ERR the answer has {size} bytes, and the limit is {limit} (`bufferBytes`): ask for less at \
+                 once"
+            )
+            .into(),
         })
     }
 }

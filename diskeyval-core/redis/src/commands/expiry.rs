@@ -1,7 +1,7 @@
 //! Commands that concern when keys expire.
 //!
-//! How long a key still lives is decided by the clock of the store alone. The time of day only converts dates, when a command gives
-//! or asks for one.
+//! How long a key still lives is decided by the clock of the store alone. The time of day only converts
+//! dates, when a command gives or asks for one.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -29,8 +29,8 @@ pub(super) struct Unit {
 }
 
 impl Unit {
-    /// Returns the unit that the name of a command or option stands for: `P` at its beginning means milliseconds, and `AT` at
-    /// its end a time since 1970.
+    /// Returns the unit that the name of a command or option stands for: `P` at its beginning means
+    /// milliseconds, and `AT` at its end a time since 1970.
     fn of(name: &[u8]) -> Unit {
         let is_in_millis = matches!(name.first(), Some(b'p' | b'P'));
         let is_absolute = name.last_chunk::<2>().is_some_and(|end| end.eq_ignore_ascii_case(b"at"));
@@ -58,18 +58,17 @@ pub(super) fn expiry_of(call: &mut Call<'_>, key: &Bytes) -> Expiry {
     call.keys.expires_in(key).map_or(Expiry::Never, after)
 }
 
-/// Lets a key expire at another time, or at once.
-pub(super) fn set_expiry(call: &mut Call<'_>, key: &Bytes, end: NewExpiry) {
+/// Lets a key expire at another time, or at once. Returns `false` if the key is absent.
+pub(super) fn set_expiry(call: &mut Call<'_>, key: &Bytes, end: NewExpiry) -> bool {
     match end {
         Some(expiry) => call.keys.expire(key, expiry),
         None => call.keys.delete(key, Event::Del),
-    };
+    }
 }
 
 /// Returns the date at which a key expires, in milliseconds since 1970, if a client of this node has set it.
 fn remembered_date(call: &Call<'_>, key: &Bytes) -> Option<u64> {
-    let (revision, date) = call.shared.expiry_dates.get(key)?;
-    (call.keys.committed_revision(key) == Some(*revision)).then_some(*date)
+    call.shared.expiry_dates.get(key, call.keys.committed_revision(key)?)
 }
 
 fn invalid(command: &[u8]) -> Failure {
@@ -172,6 +171,9 @@ fn expire_if(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let conditions = Conditions::parse(&words[3..])?;
     let end = end(&words[2], Unit::of(&words[0]), call.shared, &words[0])?;
     let key = &words[1];
+    if words.len() == 3 {
+        return Ok(Reply::flag(set_expiry(call, key, end)));
+    }
     if call.keys.get(key).is_none() {
         return Ok(Reply::Integer(0));
     }
@@ -194,9 +196,13 @@ pub(super) fn persist(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 }
 
 pub(super) fn ttl(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
-    Ok(time_of(call, words, |call, left| match remembered_date(call, &words[1]) {
-        Some(date) if is(Mutant::TtlByTimeOfDay) => date.saturating_sub(call.shared.unix_ms),
-        _ => left,
+    Ok(time_of(call, words, |call, left| {
+        if let Some(date) = remembered_date(call, &words[1])
+            && is(Mutant::TtlByTimeOfDay)
+        {
+            return date.saturating_sub(call.shared.unix_ms);
+        }
+        left
     }))
 }
 
@@ -207,7 +213,8 @@ pub(super) fn expiretime(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     Ok(time_of(call, words, date))
 }
 
-/// Replies with a time of a key, in the unit of the command. `time` gets the milliseconds that the key has left.
+/// Replies with a time of a key, in the unit of the command. `time` gets the milliseconds that the key has
+/// left.
 fn time_of(call: &mut Call<'_>, words: &[Bytes], time: impl FnOnce(&Call<'_>, u64) -> u64) -> Reply {
     const NO_EXPIRY: i64 = -1;
     const NO_KEY: i64 = -2;

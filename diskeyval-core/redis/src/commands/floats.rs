@@ -1,4 +1,5 @@
-//! The numbers of `INCRBYFLOAT`: 80 bits, as Redis has them on x86-64. They are calculated in software, so all machines agree.
+//! The numbers of `INCRBYFLOAT`: 80 bits, as Redis has them on x86-64. They are calculated in software, so
+//! all machines agree.
 
 use alloc::format;
 use alloc::string::String;

@@ -6,9 +6,10 @@
 //! index  = size* postcard(bits) TAG        2 ^ bits sizes, each a little-endian u32
 //! ```
 //!
-//! The records of a small hash are in the order in which they were added, as in Redis. Those of a large hash are sorted by the *rank*
-//! of their fields, a hash of 32 bits, whose highest bits are the *bucket* of a record. The index has the bytes of the buckets as a
-//! Fenwick tree. So a read adds up a few sizes to find its bucket, and a write changes a few.
+//! The records of a small hash are in the order in which they were added, as in Redis. Those of a large hash
+//! are sorted by the *rank* of their fields, a hash of 32 bits, whose highest bits are the *bucket* of a
+//! record. The index has the bytes of the buckets as a Fenwick tree. So a read adds up a few sizes to find
+//! its bucket, and a write changes a few.
 //!
 //! The first releases wrote no index. Such a hash gets one with its next write.
 
@@ -21,7 +22,7 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::protocol::{Failure, WRONG_TYPE};
-use crate::transaction::{Edited, Editor};
+use crate::transaction::{Edit, Edited};
 
 /// No text begins with these bytes.
 const MARK: &[u8] = b"\xff\0redis-hash-1\0";
@@ -46,7 +47,7 @@ pub(crate) fn encode_hash(fields: &[[Bytes; 2]]) -> Bytes {
     let empty =
         Hash { stored: Bytes::from_static(EMPTY), len: 0, records: EMPTY.len()..EMPTY.len(), bits: None };
     let changes: Vec<_> = fields.iter().map(|[field, value]| (field, Some(value))).collect();
-    empty.edit(&changes, usize::MAX).0.value
+    empty.edit(&changes, usize::MAX).0.into_value(EMPTY)
 }
 
 /// Checks that a string would not be taken for a hash.
@@ -58,12 +59,18 @@ pub(super) fn check_string(value: &[u8]) -> Result<(), Failure> {
     }
 }
 
+/// Checks that an edited string would not be taken for a hash.
+pub(super) fn check_edit(edit: &Edit, former: &[u8]) -> Result<(), Failure> {
+    let is_marked = edit.parts(former).flatten().take(MARK.len()).eq(MARK);
+    if is_marked { check_string(MARK) } else { Ok(()) }
+}
+
 fn rank(field: &[u8]) -> u64 {
     xxh3_64(field) >> 32
 }
 
 fn encoded(value: &impl serde::Serialize) -> Vec<u8> {
-    postcard::to_allocvec(value).expect("memory is the only limit")
+    postcard::to_extend(value, Vec::with_capacity(64)).expect("memory is the only limit")
 }
 
 fn size_bytes(size: usize) -> [u8; SIZE] {
@@ -189,7 +196,8 @@ impl Hash {
         self.within(self.records.clone()).map(|record| self.pair(&record))
     }
 
-    /// Returns about `count` pairs from a cursor on, and the next cursor: a rank, or 0 at the end. A small hash is returned whole.
+    /// Returns about `count` pairs from a cursor on, and the next cursor: a rank, or 0 at the end. A small
+    /// hash is returned whole.
     pub(super) fn scan(&self, cursor: u64, count: usize) -> (Vec<(Bytes, Bytes)>, u64) {
         let Some(bits) = self.bits else { return (self.pairs().collect(), 0) };
         let (mut pairs, mut last) = (Vec::new(), 0);
@@ -205,20 +213,28 @@ impl Hash {
         (pairs, 0)
     }
 
-    /// Sets fields, and removes those without a value. Returns the new value of the key, and its number of fields.
-    pub(super) fn edit(&self, changes: &[(&Bytes, Option<&Bytes>)], max_value: usize) -> (Edited, usize) {
+    /// Sets fields, and removes those without a value. Returns what becomes of the value of the key, and its number of
+    /// fields.
+    pub(super) fn edit(self, changes: &[(&Bytes, Option<&Bytes>)], max_value: usize) -> (Edited, usize) {
         let reindexed = |hash: &Hash| hash.reindexed().filter(|hash| hash.stored.len() <= max_value);
-        let former = reindexed(self);
-        let (hash, mut edited) = former.as_ref().unwrap_or(self).spliced(changes);
-        if let Some(Hash { stored, .. }) = reindexed(&hash) {
-            edited = Edited { value: stored, delta: None };
-        } else if former.is_some() {
-            edited.delta = None;
+        let other = reindexed(&self);
+        // An empty hash stands for an absent key.
+        let is_stored = other.is_none() && self.len > 0;
+        let former = other.unwrap_or(self);
+        let (edit, len, records) = former.spliced(changes);
+        if is_stored && former.suits(len) {
+            return (Edited::Partly(edit), len);
         }
-        (edited, hash.len)
+        let hash = Hash { stored: edit.apply(&former.stored), len, records, bits: former.bits };
+        let edited = match reindexed(&hash) {
+            None if is_stored => Edited::Partly(edit),
+            other => Edited::Whole(other.unwrap_or(hash).stored),
+        };
+        (edited, len)
     }
 
-    fn spliced(&self, changes: &[(&Bytes, Option<&Bytes>)]) -> (Hash, Edited) {
+    /// Returns the edit that makes the changes, with the new number of fields and the new place of the records.
+    fn spliced(&self, changes: &[(&Bytes, Option<&Bytes>)]) -> (Edit, usize, Range<usize>) {
         // A field that is named twice has its first place, and its last value.
         let mut by_field = BTreeMap::new();
         for (position, (field, value)) in (0..).zip(changes) {
@@ -233,44 +249,52 @@ impl Hash {
         }
         splices.sort_by_key(|splice| (splice.place.start, splice.place.end, splice.order));
 
-        let mut editor =
-            Editor::new(&self.stored, splices.iter().map(|splice| splice.record.len() + 1).sum());
-        let (head, mut read) = ([MARK, &encoded(&len)].concat(), self.records.start);
-        editor.insert(&head);
+        let (nodes, count) = (self.bits.map_or(0, usize::from) + 1, encoded(&len));
+        let inserted = splices.iter().map(|splice| splice.record.len()).sum::<usize>();
+        let mut edit =
+            Edit::new(splices.len() + nodes + 1, MARK.len() + count.len() + inserted + nodes * SIZE);
+        edit.insert(MARK);
+        edit.insert(&count);
+        let (start, mut read) = (edit.len(), self.records.start);
         for Splice { place, record, .. } in &splices {
-            editor.keep(read..place.start);
-            editor.insert(record);
+            edit.keep(read..place.start);
+            edit.insert(record);
             read = read.max(place.end);
         }
-        editor.keep(read..self.records.end);
-        let records = head.len()..editor.len();
-        self.bits.into_iter().for_each(|bits| self.splice_index(bits, &splices, &mut editor));
-        let edited = editor.finish();
-        (Hash { stored: edited.value.clone(), len, records, bits: self.bits }, edited)
+        edit.keep(read..self.records.end);
+        let records = start..edit.len();
+        self.bits.into_iter().for_each(|bits| self.splice_index(bits, &splices, &mut edit));
+        (edit, len, records)
     }
 
     /// Appends the index, with the sizes that the splices have changed.
-    fn splice_index(&self, bits: u8, splices: &[Splice], editor: &mut Editor<'_>) {
-        let mut sizes = BTreeMap::new();
+    fn splice_index(&self, bits: u8, splices: &[Splice], edit: &mut Edit) {
+        let mut changes = Vec::with_capacity(usize::from(bits) + 1);
         for splice in splices.iter().filter(|splice| splice.record.len() != splice.place.len()) {
-            for node in nodes_above(bucket(splice.order, bits), bits) {
-                let size = sizes.entry(node).or_insert_with(|| self.size(node));
-                *size = (*size + splice.record.len()).saturating_sub(splice.place.len());
-            }
+            changes.extend(nodes_above(bucket(splice.order, bits), bits).map(|node| (node, splice)));
         }
+        changes.sort_by_key(|(node, _)| *node);
         let mut read = self.records.end;
-        for (node, size) in sizes {
-            editor.keep(read..self.place_of_size(node));
-            editor.insert(&size_bytes(size));
+        for of_node in changes.chunk_by(|one, next| one.0 == next.0) {
+            let node = of_node[0].0;
+            let size = of_node.iter().fold(self.size(node), |size, (_, splice)| {
+                (size + splice.record.len()).saturating_sub(splice.place.len())
+            });
+            edit.keep(read..self.place_of_size(node));
+            edit.insert(&size_bytes(size));
             read = self.place_of_size(node) + SIZE;
         }
-        editor.keep(read..self.stored.len());
+        edit.keep(read..self.stored.len());
+    }
+
+    /// Returns `true` if the index, or the lack of one, suits so many fields.
+    fn suits(&self, len: usize) -> bool {
+        self.bits.map_or(len <= SMALL, |bits| (1 << bits..=MAX_PER_BUCKET << bits).contains(&len))
     }
 
     /// Returns the hash with a new index, or without one, if its number of fields calls for that.
     fn reindexed(&self) -> Option<Hash> {
-        let fits = |bits: u8| (1 << bits..=MAX_PER_BUCKET << bits).contains(&self.len);
-        if self.bits.map_or(self.len <= SMALL, fits) {
+        if self.suits(self.len) {
             return None;
         }
         let mut records: Vec<_> =

@@ -10,7 +10,7 @@ use super::call::Call;
 use super::floats::Float;
 use super::hash_encoding::Hash;
 use super::keys::ScanOptions;
-use crate::protocol::{Failure, NOT_AN_INTEGER, OVERFLOW, Outcome, Reply, glob, integer, wrong_number};
+use crate::protocol::{Failure, NOT_AN_INTEGER, OVERFLOW, Outcome, Reply, integer, wrong_number};
 use crate::transaction::Event;
 
 /// Returns the hash that a request names.
@@ -22,11 +22,10 @@ fn load(call: &mut Call<'_>, words: &[Bytes]) -> Result<Hash, Failure> {
 fn put(call: &mut Call<'_>, words: &[Bytes], pairs: &[[Bytes; 2]], event: Event) -> Result<usize, Failure> {
     let (hash, limits) = (load(call, words)?, call.keys.limits);
     let changes: Vec<_> = pairs.iter().map(|[field, value]| (field, Some(value))).collect();
-    let (mut edited, len) = hash.edit(&changes, limits.max_value);
-    limits.check(0, edited.value.len())?;
-    edited.delta.take_if(|_| hash.len == 0);
+    let (former_len, (edited, len)) = (hash.len, hash.edit(&changes, limits.max_value));
+    limits.check(0, edited.len())?;
     call.keys.edit(&words[1], edited, event);
-    Ok(len.saturating_sub(hash.len))
+    Ok(len.saturating_sub(former_len))
 }
 
 pub(super) fn set(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
@@ -68,12 +67,12 @@ pub(super) fn del(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     if changes.is_empty() {
         return Ok(Reply::Integer(0));
     }
-    let (edited, len) = hash.edit(&changes, call.keys.limits.max_value);
+    let (former_len, (edited, len)) = (hash.len, hash.edit(&changes, call.keys.limits.max_value));
     call.keys.edit(key, edited, Event::HDel);
     if len == 0 {
         call.keys.delete(key, Event::Del);
     }
-    Ok(Reply::count(hash.len.saturating_sub(len)))
+    Ok(Reply::count(former_len.saturating_sub(len)))
 }
 
 pub(super) fn get(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
@@ -110,7 +109,12 @@ pub(super) fn values(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 pub(super) fn scan(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let options = ScanOptions::parse(&words[2..])?;
     let (pairs, next) = load(call, words)?.scan(options.cursor, options.count);
-    let fitting = pairs.into_iter().filter(|(field, _)| glob::matches(&options.pattern, field));
-    let found = fitting.flat_map(<[Bytes; 2]>::from).map(Reply::Bulk).collect();
+    let mut found = Vec::new();
+    for (field, value) in pairs {
+        call.shared.effort.charge(super::effort::ITEM)?;
+        if call.shared.effort.matches(&options.pattern, &field)? {
+            found.extend([field, value].map(Reply::Bulk));
+        }
+    }
     Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
 }

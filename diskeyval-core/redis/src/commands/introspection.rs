@@ -11,6 +11,7 @@ use diskeyval_proto::internal::{Usage, ViewExt};
 
 use super::admission::Caller;
 use super::call::Call;
+use super::effort::WORD;
 use super::shared::Shared;
 use super::table::{self, COMMANDS, Command};
 use crate::REDIS_VERSION;
@@ -81,11 +82,19 @@ pub(super) fn config(shared: &mut Shared, _: &mut Caller, words: &[Bytes]) -> Ou
         ("notify-keyspace-events", "KEg$hx"),
         ("save", ""),
     ];
-    let fits = |name: &str| {
-        words[2..].iter().any(|pattern| glob::matches(&pattern.to_ascii_lowercase(), name.as_bytes()))
-    };
-    let found = settings.into_iter().filter(|(name, _)| fits(name));
-    Ok(Reply::Map(found.map(|(name, value)| (Reply::bulk(name), Reply::bulk(value.to_string()))).collect()))
+    let mut fits = settings.map(|_| false);
+    for pattern in &words[2..] {
+        glob::check(pattern)?;
+        shared.effort.charge(WORD + pattern.len())?;
+        let pattern = pattern.to_ascii_lowercase();
+        for (fits, (name, _)) in fits.iter_mut().zip(settings) {
+            *fits |= shared.effort.matches(&pattern, name.as_bytes())?;
+        }
+    }
+    let found = settings.into_iter().zip(fits).filter(|(_, fits)| *fits);
+    Ok(Reply::Map(
+        found.map(|((name, value), _)| (Reply::bulk(name), Reply::bulk(value.to_string()))).collect(),
+    ))
 }
 
 pub(super) fn time(shared: &mut Shared, _: &mut Caller, _: &[Bytes]) -> Outcome {

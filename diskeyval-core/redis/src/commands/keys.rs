@@ -1,4 +1,4 @@
-//! Commands for keys, whatever their values are.
+//! Commands for keys, whatever their values are. Each function is named after its command.
 
 use alloc::string::ToString;
 use alloc::vec;
@@ -6,10 +6,11 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use diskeyval_proto::Op;
-use diskeyval_proto::internal::compact;
+use diskeyval_proto::internal::{ViewExt, compact};
 
 use super::admission::Caller;
 use super::call::Call;
+use super::effort::ITEM;
 use super::expiry::expiry_of;
 use super::hash_encoding::is_hash;
 use super::shared::{CacheUpdate, Shared};
@@ -20,7 +21,11 @@ use crate::transaction::{DATABASES, Event, locate};
 /// A cursor is less than this, so that clients which know only floating-point numbers can pass it on.
 const CURSORS: u64 = 1 << 53;
 
+const NO_CURSOR: &str = "ERR invalid cursor";
+const NO_KEY: &str = "ERR no such key";
+
 pub(super) fn del(words: &[Bytes], _: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
+    // Nothing is read first: the result of the commit says which keys existed.
     ops.extend(words[1..].iter().map(|key| Op::delete(key.clone())));
     Ok(WritePlan::Blind(ReplyFrom::Found))
 }
@@ -29,7 +34,7 @@ pub(super) fn exists(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     Ok(Reply::count(words[1..].iter().filter(|key| call.keys.get(key).is_some()).count()))
 }
 
-pub(super) fn kind(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+pub(super) fn r#type(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     Ok(Reply::Simple(call.keys.get(&words[1]).map_or("none", |value| kind_of(&value))))
 }
 
@@ -42,6 +47,7 @@ pub(super) fn revision(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     Ok(call.keys.revision(&words[1])?.map_or(Reply::Null, |revision| Reply::Integer(revision.cast_signed())))
 }
 
+/// Parses the number of a database.
 fn database(number: &[u8]) -> Result<u8, Failure> {
     let database = u8::try_from(integer(number).ok_or(NOT_AN_INTEGER)?).ok();
     database.filter(|database| *database < DATABASES).ok_or("ERR DB index is out of range".into())
@@ -56,16 +62,31 @@ pub(super) fn dbsize(call: &mut Call<'_>, _: &[Bytes]) -> Outcome {
     Ok(Reply::count(call.keys.count(&call.caller.keyspace)))
 }
 
-pub(super) fn all(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
-    let (pattern, prefix) = (&words[1], glob::prefix(&words[1]));
-    let (room, mut size, mut replies) = (call.room(), 0, Vec::new());
-    let names = call.keys.list(&call.caller.keyspace, &prefix, None).map(|(name, _)| name);
-    for reply in names.filter(|name| glob::matches(pattern, name)).map(Reply::Bulk) {
-        // The rest is only counted: the error says whether the reply can fit later.
+pub(super) fn keys(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
+    let pattern = &words[1];
+    glob::check(pattern)?;
+    // Keys are ordered, so only those that begin with the literal start of the pattern are read.
+    let prefix = glob::prefix(pattern);
+    let ranges = call.caller.keyspace.ranges(&prefix, false);
+    let count: usize = ranges.iter().map(|range| call.keys.view.count(range)).sum();
+    call.shared.effort.foresee(count.saturating_mul(2 * ITEM))?;
+    let room = call.room();
+    let mut size = 0;
+    let mut replies = Vec::new();
+    for (name, _) in call.keys.list(&call.caller.keyspace, &prefix, None) {
+        call.shared.effort.charge(ITEM)?;
+        if !call.shared.effort.matches(pattern, &name)? {
+            continue;
+        }
+        let reply = Reply::Bulk(name);
         size += reply.size();
-        replies.extend((size <= room).then_some(reply));
+        // The rest is only counted: the error says whether the reply can fit later.
+        if size <= room {
+            replies.push(reply);
+        }
     }
-    call.check_reply_size(size).map(|()| Reply::Array(replies))
+    call.check_reply_size(size)?;
+    Ok(Reply::Array(replies))
 }
 
 pub(super) fn randomkey(call: &mut Call<'_>, _: &[Bytes]) -> Outcome {
@@ -74,8 +95,11 @@ pub(super) fn randomkey(call: &mut Call<'_>, _: &[Bytes]) -> Outcome {
 }
 
 pub(super) fn rename(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
-    let (from, to) = (&words[1], &words[2]);
-    let (value, expiry) = (call.keys.get(from).ok_or("ERR no such key")?, expiry_of(call, from));
+    let from = &words[1];
+    let to = &words[2];
+    let value = call.keys.get(from).ok_or(NO_KEY)?;
+    let expiry = expiry_of(call, from);
+    // As in Redis, a key that keeps its name is not written, and causes no event.
     if from != to {
         call.keys.delete(from, Event::RenameFrom);
         call.keys.set(to, value, expiry, Event::RenameTo);
@@ -84,7 +108,8 @@ pub(super) fn rename(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 }
 
 pub(super) fn renamenx(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
-    call.keys.get(&words[1]).ok_or("ERR no such key")?;
+    // A missing source is an error even if the new name is taken.
+    call.keys.get(&words[1]).ok_or(NO_KEY)?;
     let is_free = call.keys.get(&words[2]).is_none();
     if is_free {
         rename(call, words)?;
@@ -93,7 +118,9 @@ pub(super) fn renamenx(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 }
 
 pub(super) fn copy(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
-    let (from, mut to, mut replaces) = (&words[1], words[2].clone(), false);
+    let from = &words[1];
+    let mut to = words[2].clone();
+    let mut replaces = false;
     let mut options = &words[3..];
     while let [option, rest @ ..] = options {
         options = match (&option.to_ascii_uppercase()[..], rest) {
@@ -102,6 +129,7 @@ pub(super) fn copy(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
                 rest
             }
             (b"DB", [number, rest @ ..]) => {
+                // The database is a part of the stored key, and `to` still has that of the caller.
                 let name = to.slice_ref(locate(&to).map_or(&to, |(_, name)| name));
                 to = call.caller.keyspace.in_database(database(number)?).stored(&name);
                 rest
@@ -112,15 +140,17 @@ pub(super) fn copy(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     if *from == to {
         return Err("ERR source and destination objects are the same".into());
     }
+    // The checks before the command have seen the key as it was before `DB` changed it.
     call.keys.limits.check(to.len(), 0)?;
     call.protect_lock(&to)?;
-    let value = call.keys.get(from).filter(|_| replaces || call.keys.get(&to).is_none());
-    let (is_copied, expiry) = (value.is_some(), expiry_of(call, from));
-    value.into_iter().for_each(|value| call.keys.set(&to, value, expiry, Event::CopyTo));
-    Ok(Reply::flag(is_copied))
+    let expiry = expiry_of(call, from);
+    let Some(value) = call.keys.get(from) else { return Ok(Reply::flag(false)) };
+    if !replaces && call.keys.get(&to).is_some() {
+        return Ok(Reply::flag(false));
+    }
+    call.keys.set(&to, value, expiry, Event::CopyTo);
+    Ok(Reply::flag(true))
 }
-
-const NO_CURSOR: &str = "ERR invalid cursor";
 
 /// The cursor of `SCAN` or `HSCAN`, and what follows it.
 pub(super) struct ScanOptions {
@@ -147,35 +177,50 @@ impl ScanOptions {
                 _ => return Err(SYNTAX.into()),
             }
         }
+        glob::check(&options.pattern)?;
         Ok(options)
     }
 }
 
+/// Returns a page of keys. A cursor of Redis is a number, so this node remembers the key at which each ends.
 pub(super) fn scan(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let ScanOptions { cursor, pattern, count, kind } = ScanOptions::parse(&words[1..])?;
-    let after =
-        (cursor != 0).then(|| call.shared.cursors.get(&cursor).cloned().ok_or(NO_CURSOR)).transpose()?;
-    let prefix = glob::prefix(&pattern);
-    // `COUNT` is a hint. A page that is too large for the buffers ends earlier.
-    let (most, mut size) = (call.room() / 2, 0);
-    let found = call.keys.list(&call.caller.keyspace, &prefix, after).take(count);
-    let found = found.take_while(|(name, _)| {
-        let before = size;
-        size += name.len() + size_of::<Reply>();
-        before <= most
-    });
-    let found: Vec<(Bytes, &str)> = found.map(|(name, value)| (name, kind_of(value))).collect();
-    let next = match found.last().filter(|_| found.len() == count || size > most) {
-        Some((last, _)) => {
-            let next = 1 + call.shared.draw() % (CURSORS - 1);
-            call.shared.update_cache(call.caller.id, CacheUpdate::Cursor(next, compact(&[last])));
-            next
-        }
-        None => 0,
+    let after = match cursor {
+        0 => None,
+        _ => Some(call.shared.cursors.get(&cursor).cloned().ok_or(NO_CURSOR)?),
     };
-    let is_wanted =
-        |found: &str| kind.as_ref().is_none_or(|kind| kind.eq_ignore_ascii_case(found.as_bytes()));
-    let fitting = found.into_iter().filter(|(name, kind)| is_wanted(kind) && glob::matches(&pattern, name));
-    let fitting = fitting.map(|(name, _)| Reply::Bulk(name)).collect();
-    Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(fitting)]))
+
+    // `COUNT` is a hint. A page that is too large for the buffers ends earlier, but has at least one key.
+    let prefix = glob::prefix(&pattern);
+    let max_size = call.room() / 2;
+    let mut size = 0;
+    let mut page = Vec::new();
+    let mut is_full = false;
+    for (name, value) in call.keys.list(&call.caller.keyspace, &prefix, after) {
+        call.shared.effort.charge(2 * ITEM)?;
+        size += name.len() + size_of::<Reply>();
+        page.push((name, kind_of(value)));
+        is_full = page.len() == count || size > max_size;
+        if is_full {
+            break;
+        }
+    }
+
+    // The cursor 0 ends the scan, so it is never drawn.
+    let mut next = 0;
+    if is_full && let Some((last, _)) = page.last() {
+        next = 1 + call.shared.draw() % (CURSORS - 1);
+        call.shared.update_cache(call.caller.id, CacheUpdate::Cursor(next, compact(&[last])));
+    }
+
+    // As in Redis, the filters apply to the finished page. So a rare pattern cannot make one call read all
+    // keys.
+    let mut names = Vec::new();
+    for (name, its_kind) in page {
+        let is_of_kind = kind.as_ref().is_none_or(|kind| kind.eq_ignore_ascii_case(its_kind.as_bytes()));
+        if is_of_kind && call.shared.effort.matches(&pattern, &name)? {
+            names.push(Reply::Bulk(name));
+        }
+    }
+    Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(names)]))
 }

@@ -1,7 +1,7 @@
 //! Messages: those that clients publish, and those about changed keys.
 //!
-//! A published message is a key that lives for a moment. So it reaches all nodes in the order of the log, and is committed with the
-//! script or transaction that has sent it.
+//! A published message is a key that lives for a moment. So it reaches all nodes in the order of the log, and
+//! is committed with the script or transaction that has sent it.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -12,12 +12,14 @@ use diskeyval_proto::Op;
 use diskeyval_proto::internal::Step;
 
 use super::admission::Caller;
+use super::effort::{ITEM, WORD};
 use super::shared::Shared;
 use super::writes::{ReplyFrom, WritePlan};
 use crate::protocol::{Failure, Outcome, Reply, glob, unknown_subcommand};
 use crate::transaction::{Event, locate};
 
-/// The prefix of the keys of messages. A number follows that orders those of a batch. The value is `postcard((channel, text))`.
+/// The prefix of the keys of messages. A number follows that orders those of a batch. The value is
+/// `postcard((channel, text))`.
 pub(crate) const MESSAGES: &str = "__redis__/message/";
 const MESSAGE_TTL: Duration = Duration::from_millis(10);
 
@@ -62,30 +64,41 @@ impl Message {
 pub(super) fn publish(words: &[Bytes], shared: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
     let value = postcard::to_allocvec(&(&words[1], &words[2])).expect("memory is the only limit");
     shared.settings.limits().check(words[1].len(), value.len())?;
+    let mut count = shared.subscribers.channels.get(&words[1]).map_or(0, |clients| clients.len());
+    for (pattern, clients) in shared.subscribers.candidates(&words[1]) {
+        shared.effort.charge(ITEM)?;
+        count += if shared.effort.matches(pattern, &words[1])? { clients.len() } else { 0 };
+    }
     shared.published += 1;
     ops.push(Op::set(format!("{MESSAGES}{:016x}", shared.published), value).expires(MESSAGE_TTL));
-    Ok(WritePlan::Blind(ReplyFrom::Count(
-        shared.subscribers.of(&words[1]).map(|(_, clients)| clients.len()).sum(),
-    )))
+    Ok(WritePlan::Blind(ReplyFrom::Count(count)))
 }
 
 pub(super) fn pubsub(shared: &mut Shared, caller: &mut Caller, words: &[Bytes]) -> Outcome {
     let (channels, keyspace) = (&shared.subscribers.channels, &caller.keyspace);
     match (&words[1].to_ascii_uppercase()[..], &words[2..]) {
         (b"CHANNELS", pattern @ ([] | [_])) => {
-            let fits = |channel: &&Bytes| {
-                keyspace.may_read(channel) && pattern.iter().all(|pattern| glob::matches(pattern, channel))
-            };
-            Ok(Reply::Array(channels.keys().filter(fits).cloned().map(Reply::Bulk).collect()))
+            let pattern = pattern.first().map_or(&b"*"[..], |pattern| pattern);
+            glob::check(pattern)?;
+            shared.effort.foresee(channels.len().saturating_mul(ITEM))?;
+            let mut found = Vec::new();
+            for channel in channels.keys() {
+                shared.effort.charge(ITEM)?;
+                if keyspace.may_read(channel) && shared.effort.matches(pattern, channel)? {
+                    found.push(Reply::Bulk(channel.clone()));
+                }
+            }
+            Ok(Reply::Array(found))
         }
         (b"NUMSUB", named) => {
+            shared.effort.charge(named.len() * WORD)?;
             let clients = |channel| channels.get(channel).filter(|_| keyspace.may_read(channel));
             let count = |channel| Reply::count(clients(channel).map_or(0, |clients| clients.len()));
             Ok(Reply::Array(
                 named.iter().flat_map(|channel| [Reply::Bulk(channel.clone()), count(channel)]).collect(),
             ))
         }
-        (b"NUMPAT", []) => Ok(Reply::count(shared.subscribers.patterns().count())),
+        (b"NUMPAT", []) => Ok(Reply::count(shared.subscribers.pattern_count)),
         _ => Err(unknown_subcommand(words, "PUBSUB")),
     }
 }

@@ -1,16 +1,19 @@
 //! `EVAL` and `SCRIPT`. A script runs on one node, in a transaction. Only its changes are replicated.
 //!
-//! A script first runs between the requests of other clients, within narrow limits. If it exceeds them, its request has had no
-//! effect, and begins again on another thread. There, a script that takes too many steps or too much memory fails, as it would on
-//! every machine. If the time is over instead, the whole request fails with `TRYAGAIN`.
+//! A script first runs between the requests of other clients, within narrow limits. If it exceeds them, its
+//! request has had no effect, and begins again on another thread. There, a script that takes too many steps
+//! or too much memory fails, as it would on every machine. If the time is over instead, the whole request
+//! fails with `TRYAGAIN`.
 
 mod bits;
 mod budget;
 mod integers;
 mod json;
+mod meter;
 mod numbers;
 mod pattern;
 mod sandbox;
+mod searches;
 mod shebang;
 mod values;
 
@@ -164,13 +167,15 @@ impl Commands for ScriptCommands<'_, '_> {
         }
         self.has_written |= command.writes();
         let reply = self.call.run(command, words).map(|reply| match reply {
-            // Lua prints a number with 14 digits, and revisions have 16 after a restore. Successive fencing tokens would be equal.
+            // Lua prints a number with 14 digits, and revisions have 16 after a restore. Successive fencing
+            // tokens would be equal.
             Reply::Integer(revision) if command.name == "revision" => Reply::bulk(format!("{revision}")),
             reply => reply,
         });
         if self.has_written && self.call.keys.listings > self.listings {
             self.fatal = Some(
-                "ERR a script that writes cannot use KEYS, SCAN, DBSIZE, RANDOMKEY or FLUSHDB: find the keys first, and pass them to it".into(),
+                "ERR a script that writes cannot use KEYS, SCAN, DBSIZE, RANDOMKEY or FLUSHDB: find the keys \
+                 first, and pass them to it".into(),
             );
         } else if self.has_written {
             self.fatal = self.call.keys.check_memory().err();

@@ -8,7 +8,9 @@ use core::fmt;
 use bytes::Bytes;
 use diskeyval_proto::{Address, Instant, Read};
 
-use super::cache::{Cache, NOBODY};
+use super::cache::Cache;
+use super::dates::Dates;
+use super::effort::Effort;
 use super::scripts::Interpreter;
 use super::subscribers::Subscribers;
 use crate::ClientId;
@@ -48,7 +50,7 @@ pub struct Settings {
     pub sentinels: Vec<Address>,
     /// The users who may connect.
     pub users: Users,
-    /// Measures the time of scripts. Without a clock, only their steps count.
+    /// Measures the time of scripts and long requests. Without a clock, only their steps count.
     pub clock: Option<Clock>,
     /// How a new connection reads.
     pub read: Read,
@@ -60,7 +62,8 @@ pub struct Settings {
     pub buffer_bytes: Option<usize>,
     /// The limit `maxWrites`. `None`: the default.
     pub max_writes: Option<usize>,
-    /// The quota of the cluster in the latest view, or that of this node before the first view; 0 if there is none.
+    /// The quota of the cluster in the latest view, or that of this node before the first view; 0 if there is
+    /// none.
     pub quota: usize,
 }
 
@@ -69,12 +72,14 @@ impl Settings {
         Limits { max_key: self.max_key, max_value: self.max_value }
     }
 
-    /// Returns how many batches of blind writes may be in flight, and how many later links of commits. The node has other writers, too.
+    /// Returns how many batches of blind writes may be in flight, and how many later links of commits. The
+    /// node has other writers, too.
     pub(crate) fn max_batches(&self) -> usize {
         self.max_writes.unwrap_or_else(|| diskeyval_proto::Limits::default().max_writes).div_ceil(4)
     }
 
-    /// Returns the most bytes that all clients together may have sent or not read yet. Beyond that, each gets only a small share.
+    /// Returns the most bytes that all clients together may have sent or not read yet. Beyond that, each gets
+    /// only a small share.
     pub(crate) fn buffer_bytes(&self) -> usize {
         self.buffer_bytes.unwrap_or_else(|| diskeyval_proto::Limits::default().buffer_bytes)
     }
@@ -95,17 +100,18 @@ pub(crate) struct Shared {
     pub(crate) published: u64,
     /// A request was refused for `bufferBytes`, and the server has not reacted yet.
     pub(crate) has_lacked_room: bool,
+    pub(crate) effort: Effort,
     /// The state of the random numbers.
     random: u64,
     pub(crate) subscribers: Arc<Subscribers>,
-    /// Where each `SCAN` goes on. Its cursor is a number, as in Redis, and stands for the last key that was returned.
+    /// Where each `SCAN` goes on. Its cursor is a number, as in Redis, and stands for the last key that was
+    /// returned.
     pub(super) cursors: Arc<Cache<u64, Bytes>>,
     /// The scripts that this node knows, by their SHA-1.
     pub(super) scripts: Arc<Cache<String, Bytes>>,
-    /// For keys whose time to live was set at this node: the revision of that, and the date in milliseconds since 1970.
-    pub(super) expiry_dates: Arc<Cache<Bytes, (u64, u64)>>,
+    pub(super) expiry_dates: Arc<Dates>,
     pub(super) interpreter: Interpreter,
-    /// In the copy for the thread of a long script: the updates of its caches, which the server repeats.
+    /// In the copy for the thread of a long request: the updates of its caches, which the server repeats.
     pub(crate) updates_of_job: Option<Vec<CacheUpdate>>,
 }
 
@@ -120,14 +126,17 @@ pub(crate) enum CacheUpdate {
 
 impl Shared {
     pub(crate) fn new(settings: Settings, unix_ms: u64, random: u64) -> Shared {
-        Shared { settings, unix_ms, started: unix_ms, random, ..Shared::default() }
+        let effort = Effort::new(settings.clock.clone(), false);
+        let expiry_dates = Arc::new(Dates::new(random));
+        Shared { settings, effort, unix_ms, started: unix_ms, random, expiry_dates, ..Shared::default() }
     }
 
-    /// Returns what a long script needs on another thread.
+    /// Returns what a long request needs on another thread.
     pub(crate) fn for_job(&mut self) -> Shared {
         Shared {
             random: self.draw(),
             settings: self.settings.clone(),
+            effort: Effort::new(self.settings.clock.clone(), true),
             subscribers: self.subscribers.clone(),
             cursors: self.cursors.clone(),
             scripts: self.scripts.clone(),
@@ -152,9 +161,8 @@ impl Shared {
     }
 
     /// Remembers the date at which a key of this revision expires, for `EXPIRETIME`.
-    pub(crate) fn remember_expiry_date(&mut self, key: Bytes, revision: u64, date: u64) {
-        let bytes = key.len();
-        Arc::make_mut(&mut self.expiry_dates).put(NOBODY, key, (revision, date), bytes);
+    pub(crate) fn remember_expiry_date(&mut self, key: &[u8], revision: u64, date: u64) {
+        Arc::make_mut(&mut self.expiry_dates).put(key, revision, date);
     }
 
     /// Keeps the cursors and scripts of a closed connection for other connections.

@@ -10,11 +10,11 @@ use diskeyval_proto::{Expect, Expiry, Op};
 use super::call::Call;
 use super::expiry::{NewExpiry, Unit, positive_end, set_expiry};
 use super::floats::Float;
-use super::hash_encoding::{check_string, is_hash};
+use super::hash_encoding::{check_edit, is_hash};
 use super::shared::Shared;
 use super::writes::{self, ReplyFrom, WritePlan};
 use crate::protocol::{Failure, NOT_AN_INTEGER, Outcome, Reply, SYNTAX, WRONG_TYPE, integer, wrong_number};
-use crate::transaction::{Editor, Event};
+use crate::transaction::{Edit, Edited, Event};
 
 /// Returns the value of a key that has to be a string.
 fn string(call: &mut Call<'_>, key: &Bytes) -> Result<Option<Bytes>, Failure> {
@@ -247,7 +247,7 @@ pub(super) fn msetnx(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 
 pub(super) fn append(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     let former = string(call, &words[1])?.unwrap_or_default();
-    overwrite(call, &words[1], &former, (former.len(), &words[2]), Event::Append)
+    overwrite(call, &words[1], (former.len(), &words[2]), former, Event::Append)
 }
 
 pub(super) fn strlen(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
@@ -258,23 +258,24 @@ pub(super) fn strlen(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
 fn overwrite(
     call: &mut Call<'_>,
     key: &Bytes,
-    former: &[u8],
     (offset, part): (usize, &[u8]),
+    former: Bytes,
     event: Event,
 ) -> Outcome {
     let end = offset.saturating_add(part.len());
     if end > call.keys.limits.max_value {
         return Err("ERR string exceeds maximum allowed size (maxValue)".into());
     }
-    let mut editor = Editor::new(former, end.saturating_sub(former.len()));
-    editor.keep(0..offset.min(former.len()));
-    editor.insert(&vec![0; offset.saturating_sub(former.len())]);
-    editor.insert(part);
-    editor.keep(end..former.len());
-    let edited = editor.finish();
-    check_string(&edited.value)?;
-    call.keys.edit(key, edited, event);
-    Ok(Reply::count(end.max(former.len())))
+    let mut edit = Edit::new(2, end - offset.min(former.len()));
+    edit.keep(0..offset.min(former.len()));
+    edit.insert(&vec![0; offset.saturating_sub(former.len())]);
+    edit.insert(part);
+    edit.keep(end..former.len());
+    check_edit(&edit, &former)?;
+    drop(former);
+    let len = edit.len();
+    call.keys.edit(key, Edited::Partly(edit), event);
+    Ok(Reply::count(len))
 }
 
 /// Returns a place in a value of this length. Negative numbers count from its end.
@@ -301,7 +302,7 @@ pub(super) fn setrange(call: &mut Call<'_>, words: &[Bytes]) -> Outcome {
     if part.is_empty() {
         return Ok(Reply::count(former.len()));
     }
-    overwrite(call, &words[1], &former, (offset, part), Event::SetRange)
+    overwrite(call, &words[1], (offset, part), former, Event::SetRange)
 }
 
 /// Carries out `INCR`, `INCRBY`, `DECR` and `DECRBY`.

@@ -58,9 +58,12 @@ fn within_text<I, V>(
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Subscribers {
-    pub(super) channels: BTreeMap<Bytes, Clients>,
-    /// The patterns by their literal prefix, and then by a later literal. A message is compared only with those that can match.
+    pub(crate) channels: BTreeMap<Bytes, Clients>,
+    /// The patterns by their literal prefix, and then by a later literal. A message is compared only with
+    /// those that can match.
     patterns: ByText<ByText<BTreeMap<Bytes, Clients>>>,
+    /// The number of different patterns.
+    pub(super) pattern_count: usize,
     /// The number of subscriptions that a keyspace event can match.
     of_events: usize,
 }
@@ -87,7 +90,11 @@ impl Subscribers {
             return within(&mut self.channels, name.clone(), change);
         }
         within_text(&mut self.patterns, glob::prefix(name), |alike| {
-            within_text(alike, glob::later_literal(name), |patterns| within(patterns, name.clone(), change));
+            within_text(alike, glob::later_literal(name), |patterns| {
+                self.pattern_count -= patterns.len();
+                within(patterns, name.clone(), change);
+                self.pattern_count += patterns.len();
+            });
         });
     }
 
@@ -99,7 +106,7 @@ impl Subscribers {
         self.of_events > 0
     }
 
-    pub(super) fn patterns(&self) -> impl Iterator<Item = (&Bytes, &Clients)> {
+    fn patterns(&self) -> impl Iterator<Item = (&Bytes, &Clients)> {
         self.patterns
             .values()
             .flat_map(BTreeMap::values)
@@ -116,7 +123,11 @@ impl Subscribers {
         self.channels.iter().map(of(false)).chain(self.patterns().map(of(true)))
     }
 
-    fn candidates<'s>(&'s self, channel: &'s [u8]) -> impl Iterator<Item = (&'s Bytes, &'s Clients)> {
+    /// Returns the patterns that may match a channel, with their clients.
+    pub(crate) fn candidates<'s>(
+        &'s self,
+        channel: &'s [u8],
+    ) -> impl Iterator<Item = (&'s Bytes, &'s Clients)> {
         let lengths = self.patterns.range(..=channel.len());
         let alike = lengths.filter_map(|(len, by_prefix)| by_prefix.get(&channel[..*len]));
         alike.flat_map(|alike| alike.range(..=channel.len())).flat_map(|(len, by_literal)| {
@@ -126,21 +137,17 @@ impl Subscribers {
             found.into_values().flatten()
         })
     }
-
-    /// Returns the clients that get the messages of a channel, with the pattern by which they do.
-    pub(crate) fn of<'s>(
-        &'s self,
-        channel: &'s [u8],
-    ) -> impl Iterator<Item = (Option<&'s Bytes>, &'s Clients)> {
-        let patterns = self.candidates(channel).filter(|(pattern, _)| glob::matches(pattern, channel));
-        let direct = self.channels.get(channel).map(|clients| (None, clients));
-        direct.into_iter().chain(patterns.map(|(pattern, clients)| (Some(pattern), clients)))
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Returns how many subscriptions get the messages of a channel.
+    fn matching(subscribers: &Subscribers, channel: &[u8]) -> usize {
+        let patterns = subscribers.candidates(channel).filter(|(pattern, _)| glob::matches(pattern, channel));
+        patterns.count() + usize::from(subscribers.channels.contains_key(channel))
+    }
 
     #[test]
     fn a_message_is_compared_with_few_of_many_patterns_and_gets_to_each_once() {
@@ -153,7 +160,7 @@ mod tests {
         }
         let channel = b"__keyspace@0__:1500/1500/";
         assert_eq!(
-            [subscribers.candidates(channel).count(), subscribers.of(channel).count()],
+            [subscribers.candidates(channel).count(), matching(&subscribers, channel)],
             [forms.len(); 2]
         );
         assert_eq!(subscribers.candidates(b"__keyspace@0__:other").count(), 0);
@@ -173,7 +180,7 @@ mod tests {
             let subscription = Subscription { is_pattern, name: name.into() };
             subscribers.add(&subscription, ClientId(1), 0);
             assert_eq!(subscribers.want_events(), can_match, "{name}");
-            assert_eq!(subscribers.of(b"__keyevent@0__:del").count(), usize::from(can_match), "{name}");
+            assert_eq!(matching(&subscribers, b"__keyevent@0__:del"), usize::from(can_match), "{name}");
             subscribers.remove(&subscription, ClientId(1));
             assert!(subscribers.is_empty() && !subscribers.want_events());
         }

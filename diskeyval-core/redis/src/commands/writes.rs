@@ -109,6 +109,11 @@ fn apply(keys: &mut Transaction<'_>, op: Op) -> OpResult {
             keys.set(&key, sum.to_string().into(), Expiry::Keep, Event::IncrBy);
             OpResult::Value(sum)
         }
-        Action::Check | Action::CheckNone | Action::Lease(_) | Action::Patch(..) => OpResult::Skipped,
+        Action::Check
+        | Action::CheckNone
+        | Action::Lease(_)
+        | Action::Patch(..)
+        | Action::CheckCount { .. }
+        | Action::Append(..) => OpResult::Skipped,
     }
 }

@@ -1,41 +1,78 @@
 //! Patterns with `*`, `?`, `[a-z]`, `[^a]` and `\`, as `KEYS` and `SCAN` take them.
 
+use alloc::format;
+use core::convert::Infallible;
+
 use bytes::Bytes;
 
-/// Returns whether a text fits a pattern. Takes no more steps than the lengths of both multiplied.
+use super::Failure;
+
+/// The most bytes of a pattern after its literal prefix. Each byte of a text can be compared with them all.
+const MAX_PATTERN: usize = 8 << 10;
+
+/// Refuses a pattern that is too long.
+pub(crate) fn check(pattern: &[u8]) -> Result<(), Failure> {
+    match pattern.len() - prefix_len(pattern) {
+        ..=MAX_PATTERN => Ok(()),
+        len => Err(format!(
+            "ERR the pattern has {len} bytes from its first wildcard on, and the limit is {MAX_PATTERN}: use a \
+             shorter one"
+        )
+        .into()),
+    }
+}
+
+/// Returns whether a text fits a pattern.
 pub(crate) fn matches(pattern: &[u8], text: &[u8]) -> bool {
-    let (mut pattern, mut text) = (pattern, text);
+    let Ok(fits) = try_match(pattern, text, |_| Ok::<(), Infallible>(()));
+    fits
+}
+
+/// Returns whether a text fits a pattern. Reports to `charge` how many bytes it compares, which are no more
+/// than the lengths of both multiplied, and ends with its first error.
+pub(crate) fn try_match<E>(
+    mut pattern: &[u8],
+    mut text: &[u8],
+    mut charge: impl FnMut(usize) -> Result<(), E>,
+) -> Result<bool, E> {
     // After the last star, and how much text it has left to the rest so far.
     let mut star: Option<(&[u8], &[u8])> = None;
+    // The length of the pattern where this attempt has begun.
+    let mut begun = pattern.len();
     loop {
         match (pattern, text) {
+            ([b'*'], _) | ([], []) => return charge(begun).map(|()| true),
             ([b'*', rest @ ..], _) => {
                 pattern = rest;
                 star = Some((rest, text));
                 continue;
             }
-            ([], []) => return true,
-            (_, [byte, after @ ..]) if !pattern.is_empty() => {
-                let (fits, rest) = one(pattern, *byte);
+            ([_, ..], [byte, after @ ..]) => {
+                let fits;
+                (fits, pattern) = one(pattern, *byte);
                 if fits {
-                    (pattern, text) = (rest, after);
+                    text = after;
                     continue;
                 }
             }
             _ => {}
         }
-        // The last star takes one byte more.
-        match star {
-            Some((rest, [_, after @ ..])) => {
-                star = Some((rest, after));
-                (pattern, text) = (rest, after);
-            }
-            _ => return false,
-        }
+        // The last star takes one byte more, and all that a literal after it does not fit.
+        let Some((rest, [_, after @ ..])) = star else {
+            return charge(begun - pattern.len()).map(|()| false);
+        };
+        let skipped = match rest.first().filter(|byte| !SPECIAL.contains(byte)) {
+            Some(literal) => after.iter().position(|byte| byte == literal).unwrap_or(after.len()),
+            None => 0,
+        };
+        charge(1 + skipped + begun - pattern.len())?;
+        (pattern, text, begun) = (rest, &after[skipped..], rest.len());
+        star = Some((pattern, text));
     }
 }
 
 /// Returns whether a byte fits the first item of a pattern, and the items after that.
+#[inline(always)]
 fn one(pattern: &[u8], byte: u8) -> (bool, &[u8]) {
     match pattern {
         [b'?', rest @ ..] => (true, rest),
@@ -73,13 +110,20 @@ fn class(pattern: &[u8], byte: u8) -> (bool, &[u8]) {
     }
 }
 
-/// Returns what all texts begin with that fit a pattern.
-pub(crate) fn prefix(pattern: &[u8]) -> Bytes {
-    let len = pattern.iter().position(|byte| b"*?[\\".contains(byte)).unwrap_or(pattern.len());
-    Bytes::copy_from_slice(&pattern[..len])
+/// The bytes that do not stand for themselves.
+const SPECIAL: &[u8] = b"*?[\\";
+
+fn prefix_len(pattern: &[u8]) -> usize {
+    pattern.iter().position(|byte| SPECIAL.contains(byte)).unwrap_or(pattern.len())
 }
 
-/// Returns a further text that they all contain: up to 32 bytes of the last literal before any class or escape.
+/// Returns what all texts begin with that fit a pattern.
+pub(crate) fn prefix(pattern: &[u8]) -> Bytes {
+    Bytes::copy_from_slice(&pattern[..prefix_len(pattern)])
+}
+
+/// Returns a further text that they all contain: up to 32 bytes of the last literal before any class or
+/// escape.
 pub(crate) fn later_literal(pattern: &[u8]) -> Bytes {
     let plain = pattern.split(|byte| b"[\\".contains(byte)).next().unwrap_or_default();
     let literals = plain.split(|byte| b"*?".contains(byte)).skip(1);
@@ -111,6 +155,25 @@ mod tests {
             others
                 .iter()
                 .for_each(|text| assert!(!matches(pattern.as_bytes(), text.as_bytes()), "{pattern} {text}"));
+        }
+    }
+
+    /// Tries every length for each star.
+    fn fits_slowly(pattern: &[u8], text: &[u8]) -> bool {
+        match (pattern, text) {
+            ([b'*', rest @ ..], _) => (0..=text.len()).any(|len| fits_slowly(rest, &text[len..])),
+            (_, [byte, after @ ..]) => {
+                matches!(one(pattern, *byte), (true, rest) if fits_slowly(rest, after))
+            }
+            _ => pattern.is_empty(),
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn no_shortcut_changes_a_result(pattern in r"[ab**?\[\]\\]{0,7}", text in "[ab*]{0,7}") {
+            let (pattern, text) = (pattern.as_bytes(), text.as_bytes());
+            proptest::prop_assert_eq!(matches(pattern, text), fits_slowly(pattern, text));
         }
     }
 

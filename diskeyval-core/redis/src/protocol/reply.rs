@@ -117,6 +117,27 @@ impl Reply {
         size.saturating_add(16)
     }
 
+    /// Returns the number of its own items, if it is a list.
+    pub(crate) fn items(&self) -> usize {
+        match self {
+            Reply::Array(items) => items.len(),
+            Reply::Map(pairs) => 2 * pairs.len(),
+            _ => 0,
+        }
+    }
+
+    /// Copies its strings, since each may hold the memory of a whole value.
+    pub(crate) fn detach(&mut self) {
+        match self {
+            Reply::Bulk(bytes) => *bytes = Bytes::copy_from_slice(bytes),
+            Reply::Array(items) => items.iter_mut().for_each(Reply::detach),
+            Reply::Map(pairs) => {
+                pairs.iter_mut().flat_map(|(key, value)| [key, value]).for_each(Reply::detach)
+            }
+            _ => {}
+        }
+    }
+
     /// Appends the bytes of the reply.
     pub(crate) fn write(&self, version: Version, to: &mut BytesMut) {
         let is_three = version == Version::Three;
@@ -164,7 +185,7 @@ fn list(to: &mut BytesMut, kind: u8, items: &[Reply], version: Version) {
     items.iter().for_each(|item| item.write(version, to));
 }
 
-fn head(to: &mut BytesMut, kind: u8, number: impl core::fmt::Display) {
+pub(super) fn head(to: &mut BytesMut, kind: u8, number: impl core::fmt::Display) {
     to.put_u8(kind);
     // Writing to memory does not fail.
     let _ = write!(to, "{number}\r\n");

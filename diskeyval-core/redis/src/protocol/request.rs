@@ -55,7 +55,8 @@ pub(crate) type ProtocolError = Cow<'static, str>;
 #[derive(Debug, Default)]
 pub(crate) struct Parser {
     bytes: BytesMut,
-    /// What has arrived after `bytes`, in blocks: a request holds the memory of its block for as long as it is kept.
+    /// What has arrived after `bytes`, in blocks: a request holds the memory of its block for as long as it
+    /// is kept.
     later: VecDeque<BytesMut>,
     later_len: usize,
     /// What is read of the next request, and how many of its words are missing.
@@ -216,7 +217,8 @@ impl Parser {
         Ok(Some(length + LINE_END))
     }
 
-    /// Reads a number and the end of its line. `None`: the line is not complete. Within, `None`: it is no number.
+    /// Reads a number and the end of its line. `None`: the line is not complete. Within, `None`: it is no
+    /// number.
     fn head(&mut self, from: usize, too_long: &'static str) -> Result<Option<Option<i64>>, ProtocolError> {
         let rest = &self.bytes[from..];
         let Some(len) = rest.iter().take(MAX_LINE).position(|byte| *byte == b'\r') else {
@@ -257,8 +259,8 @@ pub(crate) fn integer(text: &[u8]) -> Option<i64> {
     core::str::from_utf8(text).ok().filter(|_| is_plain)?.parse().ok()
 }
 
-/// Splits a line into words. A word in quotes may have spaces, and in double quotes `\n`, `\xff` and others stand for a byte.
-/// `None`: a quote is not closed, or something follows it.
+/// Splits a line into words. A word in quotes may have spaces, and in double quotes `\n`, `\xff` and others
+/// stand for a byte. `None`: a quote is not closed, or something follows it.
 fn split(line: &[u8]) -> Option<Words> {
     let mut words = Vec::new();
     let mut rest = line.trim_ascii_start();

@@ -6,7 +6,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Action, BatchExt, BuildIdHasher, Mutant, OpExt, ViewExt, is, is_lock_key};
+use diskeyval_proto::internal::{Action, BatchExt, BuildIdHasher, OpExt, ViewExt, is_lock_key, mutate};
 use diskeyval_proto::{
     Batch, BatchResult, Error, Instant, MAX_OPERATIONS, Op, OpResult, Read, Refusal, View,
 };
@@ -130,6 +130,7 @@ impl Server {
                 reply
             }
             Ok(_) => return Gathered::NeedsView,
+            Err(_) if self.shared.effort.is_interrupted() => return Gathered::NeedsView,
             Err(why) if activity == Activity::Idle => return Gathered::Refused(why),
             Err(why) => {
                 ops.clear();
@@ -181,7 +182,8 @@ impl Server {
         let (ops, parts) = (core::mem::take(&mut writes.ops), core::mem::take(&mut writes.parts));
         let deadline = self.now + self.timeout;
         let requests = parts.iter().map(|part| (part.client, part.operations));
-        let may_repeat = parts.len() > 1 && !is(Mutant::RedisMergesWrites);
+        let may_repeat = parts.len() > 1;
+        mutate!(may_repeat, RedisMergesWrites => false);
         match may_repeat.then(|| separate(requests, &ops)).flatten() {
             None => writes.backlog.push_back((WriteBatch::new(ops, parts, false), deadline)),
             Some(Separation { batch_of, are_chained }) => {

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::Caller;
+use diskeyval_proto::internal::{Caller, SmallSort};
 
 use super::Server;
 use super::connection::{Connection, Request};
@@ -28,12 +28,7 @@ impl Connection {
 
     /// Counts the writes in a request that was part of a commit.
     pub(super) fn count_committed(&mut self, request: &Request, is_refused: bool) {
-        let commands = match request {
-            Request::Command(words) => core::slice::from_ref(words),
-            Request::Multi(multi) => &multi.commands[..],
-            Request::Refused(_) | Request::Invalid(_) => &[],
-        };
-        for words in commands {
+        let mut count = |words: &[Bytes]| {
             match table::of(words).map(|command| command.run) {
                 Ok(Run::Write(_) | Run::Update(_)) => self.count_write(words, 1),
                 // Without keys, an argument would be taken for one.
@@ -41,9 +36,14 @@ impl Connection {
                     words,
                     if words.get(2).is_some_and(|keys| keys == "0") { usize::MAX } else { 3 },
                 ),
-                _ => continue,
+                _ => return,
             }
             self.tally.refusals += u64::from(is_refused);
+        };
+        match request {
+            Request::Command(words) => count(words),
+            Request::Multi(multi) => multi.commands.iter().for_each(|words| count(&words)),
+            Request::Refused(_) | Request::Invalid(_) => {}
         }
     }
 }
@@ -83,7 +83,7 @@ impl Server {
     pub fn callers(&self) -> Vec<Caller> {
         let mut open: Vec<&Connection> =
             self.connections.values().filter(|one| !one.tally.is_empty()).collect();
-        open.sort_unstable_by_key(|one| (Reverse(one.tally.weight()), one.session.caller.id));
+        open.small_sort_by_key(|one| (Reverse(one.tally.weight()), one.session.caller.id));
         let listed = |one: &Connection| Caller { kind: KIND, name: one.session.describe(), tally: one.tally };
         open.into_iter().take(MAX_LISTED).map(listed).chain(self.former_callers.list(KIND)).collect()
     }

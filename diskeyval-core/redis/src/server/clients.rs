@@ -7,12 +7,32 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use diskeyval_proto::Read;
+use diskeyval_proto::internal::SmallSort;
 
 use super::Server;
 use super::session::Session;
 use crate::ClientId;
 use crate::protocol::{Failure, Outcome, Reply, SYNTAX, Version, integer, unknown_subcommand, wrong_number};
 use crate::users::DEFAULT;
+
+/// The steps of any command about connections, and those of listing or filtering one connection.
+const SERVER_COMMAND: usize = 10_000;
+const LISTED: usize = 1000;
+const FILTERED: usize = 50;
+
+/// The most filters of `CLIENT KILL`. There are six kinds.
+const MAX_FILTERS: usize = 64;
+
+/// Returns about how many steps a command of the server takes, beside so many clients.
+pub(super) fn steps_of(words: &[Bytes], clients: usize) -> usize {
+    let is = |name: &[u8]| words[0].eq_ignore_ascii_case(b"client") && words[1].eq_ignore_ascii_case(name);
+    let each = match words.len() {
+        _ if is(b"list") => LISTED,
+        len if is(b"kill") => FILTERED * MAX_FILTERS.min(len / 2),
+        _ => 0,
+    };
+    SERVER_COMMAND + words.len() * LISTED + clients * each
+}
 
 impl Server {
     pub(super) fn client_command(&mut self, id: ClientId, words: &[Bytes]) -> Outcome {
@@ -48,12 +68,10 @@ impl Server {
         }
     }
 
-    /// Returns the open connections, in the order of their ids.
+    /// Returns the open connections, in any order.
     fn sessions(&self) -> Vec<&Session> {
         let open = self.connections.values().filter(|connection| !connection.is_closing);
-        let mut sessions: Vec<&Session> = open.map(|connection| &connection.session).collect();
-        sessions.sort_unstable_by_key(|session| session.caller.id);
-        sessions
+        open.map(|connection| &connection.session).collect()
     }
 
     /// Carries out `CLIENT LIST`. A user that may not write everything sees only its own connections.
@@ -72,6 +90,7 @@ impl Server {
             }
             _ => return Err(SYNTAX.into()),
         }
+        sessions.small_sort_by_key(|session| session.caller.id);
         Ok(Reply::Text(sessions.into_iter().map(|session| describe(session, self.shared.unix_ms)).collect()))
     }
 
@@ -82,6 +101,9 @@ impl Server {
             ([], [address]) => {
                 sessions.retain(|session| session.endpoints.client == *address);
                 sessions.first().map(|_| Reply::OK).ok_or("ERR No such client")?
+            }
+            (filters, []) if filters.len() > MAX_FILTERS => {
+                return Err(format!("ERR CLIENT KILL takes at most {MAX_FILTERS} filters").into());
             }
             (filters, []) => {
                 let mut skips_caller = true;
@@ -96,6 +118,7 @@ impl Server {
             }
             _ => return Err(SYNTAX.into()),
         };
+        sessions.small_sort_by_key(|session| session.caller.id);
         for killed in sessions.into_iter().map(|session| session.caller.id).collect::<Vec<_>>() {
             match self.connections.get_mut(&killed) {
                 Some(connection) if killed == id => connection.has_to_leave = true,
@@ -151,7 +174,7 @@ fn describe(session: &Session, now: u64) -> String {
     let (name, user, (last, at)) =
         (String::from_utf8_lossy(&session.name), session.user_name(), session.last);
     let (age, idle) = (now.saturating_sub(session.since) / 1000, now.saturating_sub(at) / 1000);
-    let patterns = session.subscriptions.iter().filter(|subscription| subscription.is_pattern).count();
+    let patterns = session.patterns;
     let (channels, database) = (session.subscriptions.len() - patterns, session.caller.keyspace.database);
     let multi = session.queued.as_ref().map_or(-1, |queued| queued.commands.len().cast_signed());
     let version = if session.version == Version::Two { 2 } else { 3 };

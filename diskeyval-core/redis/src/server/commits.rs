@@ -9,8 +9,10 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{OpExt, compact, millis};
+use diskeyval_proto::internal::{BuildIdHasher, OpExt, millis};
 use diskeyval_proto::{Batch, BatchResult, Error, Instant, MAX_OPERATIONS, Op, Refusal};
+use hashbrown::HashMap;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::connection::{Activity, Request, Retries};
 use super::errors::{is_out_of_memory, reply_text};
@@ -81,8 +83,9 @@ pub(super) struct Commits {
     pub(super) in_flight: usize,
     /// Their links, without the first of each.
     later_links: usize,
-    /// For each key that commits in flight change, the number of the last one.
-    changing: BTreeMap<Bytes, u64>,
+    /// For the hash of each key that commits in flight change, the number of the last one. A collision only costs time, since a commit
+    /// checks what it has read.
+    changing: HashMap<u64, u64, BuildIdHasher>,
     /// The clients that each of them blocks.
     blocked: BTreeMap<u64, Vec<ClientId>>,
     /// The clients for which the present view has no room, each with the key that too many others change.
@@ -94,6 +97,11 @@ pub(super) struct Commits {
 }
 
 impl Commits {
+    /// Returns the number of the last commit in flight that changes a key.
+    fn changing(&self, key: &[u8]) -> Option<u64> {
+        self.changing.get(&xxh3_64(key)).copied()
+    }
+
     pub(super) fn has_priority_on(&self, key: &[u8]) -> bool {
         self.priority.as_ref().is_some_and(|priority| priority.keys.contains(key))
     }
@@ -130,7 +138,7 @@ impl Server {
                 Some(priority) => priority.blocked.extend(blocked),
                 None => blocked.into_iter().for_each(|id| self.queue_retry(id)),
             }
-        } else if let Some(number) = read_set().filter_map(|key| commits.changing.get(key).copied()).max() {
+        } else if let Some(number) = read_set().filter_map(|key| commits.changing(key)).max() {
             let keys: Vec<Bytes> = keys().cloned().collect();
             for attempt in by_client(group.into_members()) {
                 let Some(id) = self.retry_or_fail(attempt) else { continue };
@@ -156,8 +164,8 @@ impl Server {
     /// Lets the clients for which a view had no room wait for the commit of their key.
     pub(super) fn block_crowded_out(&mut self) {
         for (id, key) in core::mem::take(&mut self.commits.crowded_out) {
-            match self.commits.changing.get(&key) {
-                Some(number) => self.commits.blocked.entry(*number).or_default().push(id),
+            match self.commits.changing(&key) {
+                Some(number) => self.commits.blocked.entry(number).or_default().push(id),
                 None => self.queue_retry(id),
             }
             if let Some(connection) = self.connections.get_mut(&id) {
@@ -175,16 +183,19 @@ impl Server {
         let (number, may_be_level_three) = (commits.last_number, commits.level_three_from <= self.now);
         let (mut keys, mut sent, mut batches, mut last_bytes) = (Vec::new(), Vec::new(), Vec::new(), 0);
         for Link { set, members } in links {
-            commits.changing.extend(set.write_set().map(|key| (key.clone(), number)));
-            keys.extend(set.keys().map(|key| (key.clone(), set.changes(key))));
+            commits.changing.extend(set.write_set().map(|key| (xxh3_64(key), number)));
+            keys.extend(set.accesses().map(|(key, is_changed)| (key.clone(), is_changed)));
             let dates =
-                set.times_to_live().map(|(key, ttl)| (compact(&[key]), unix_ms.saturating_add(millis(ttl))));
+                set.times_to_live().map(|(key, ttl)| (key.clone(), unix_ms.saturating_add(millis(ttl))));
             sent.push(SentLink { attempts: members, expiry_dates: dates.collect() });
             last_bytes = set.max_batch_bytes(limits);
             batches.push(set.into_operations(limits, may_be_level_three.then_some(revision)));
         }
-        keys.sort();
-        keys.dedup();
+        if sent.len() > 1 {
+            // The keys of one link are sorted already.
+            keys.sort();
+            keys.dedup();
+        }
         // The reservation ends with the last link, so a conflict keeps the reservation.
         let mut ends_reservation = false;
         if let Some(ops) = batches.last_mut()
@@ -216,8 +227,8 @@ impl Server {
         self.commits.in_flight -= 1;
         self.commits.later_links -= links.len() - 1;
         for (key, _) in keys.iter().filter(|(_, is_changed)| *is_changed) {
-            if self.commits.changing.get(key) == Some(&number) {
-                self.commits.changing.remove(key);
+            if self.commits.changing(key) == Some(number) {
+                self.commits.changing.remove(&xxh3_64(key));
             }
         }
         if commit.ends_reservation && !matches!(results.last(), Some(Ok(BatchResult { applied: true, .. }))) {
@@ -260,7 +271,7 @@ impl Server {
         let listings = link.attempts.iter_mut().filter_map(|attempt| attempt.listings.as_mut());
         listings.for_each(|listings| listings.committed_at = revision);
         for (key, date) in &link.expiry_dates {
-            self.shared.remember_expiry_date(key.clone(), revision, *date);
+            self.shared.remember_expiry_date(key, revision, *date);
         }
         for attempt in link.attempts.iter().filter(|attempt| attempt.has_flushed) {
             if let Some(connection) = self.connections.get(&attempt.client) {
@@ -384,13 +395,18 @@ impl Server {
         requests.iter().for_each(|(request, _)| connection.count_committed(request, false));
         for (request, mut reply) in requests {
             if let (Request::Multi(multi), Reply::Array(replies)) = (request, &mut reply) {
+                // The replies to the commands of the server are still null.
                 for (words, reply) in multi.commands.iter().zip(replies) {
-                    if let Ok(Run::Server(command)) = table::of(words).map(|command| command.run) {
-                        *reply = self.server_command(client, command, words);
+                    if *reply == Reply::Null
+                        && let Ok(Run::Server(command)) = table::of(&words).map(|command| command.run)
+                    {
+                        *reply = self.server_command(client, command, &words);
                     }
                 }
             }
-            self.connections.get_mut(&client).into_iter().for_each(|connection| connection.reply(&reply));
+            if let Some(connection) = self.connections.get_mut(&client) {
+                connection.reply_in_parts(reply);
+            }
         }
         self.end_retries(client);
         self.set_idle(client);

@@ -4,13 +4,14 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
-use diskeyval_proto::internal::{Tally, ViewExt};
+use diskeyval_proto::internal::{PREFETCH_BATCH, Tally, ViewExt};
 use diskeyval_proto::{Instant, MAX_OPERATIONS};
 
 use super::session::Session;
+use super::subscriptions::Changes;
 use super::timings::Timings;
 use crate::commands::{Multi, SMALL_REPLY};
-use crate::protocol::{Bounds, Failure, Parser, ProtocolError, Reply, Words};
+use crate::protocol::{Bounds, Failure, PART, Parser, ProtocolError, Reply, Unwritten, Words};
 
 /// Each client may have so many bytes of unread replies, and of requests that wait, even while the buffers are full.
 pub(crate) const SHARE: usize = SMALL_REPLY;
@@ -30,6 +31,10 @@ pub(super) struct Connection {
     /// How many it had sent when a majority was last asked for a view. Only those requests may use that view, or a later one.
     pub(super) confirmed: u64,
     pub(super) unread: BytesMut,
+    /// What follows `unread`. The next request waits for it.
+    pub(super) unwritten: Unwritten,
+    /// The rest of a request with many channels. The next request waits for that, too.
+    pub(super) changes: Option<Box<Changes>>,
     pub(super) activity: Activity,
     pub(super) retries: Retries,
     /// How many requests may wait for one commit. Conflicts lower this number.
@@ -80,7 +85,7 @@ pub(super) struct Retries {
     pub(super) blocks: u32,
     /// The request does not share its commit with other clients.
     pub(super) commits_alone: bool,
-    /// The request has a long script.
+    /// The request is a long one.
     pub(super) needs_thread: bool,
     /// A key of the request that so many others have changed on the last view that their commit had no room for it.
     pub(super) crowded_key: Option<Bytes>,
@@ -97,6 +102,8 @@ impl Connection {
             received: 0,
             confirmed: 0,
             unread: BytesMut::new(),
+            unwritten: Unwritten::default(),
+            changes: None,
             activity: Activity::Idle,
             retries: Retries::default(),
             max_pipelined: MAX_OPERATIONS,
@@ -164,25 +171,42 @@ impl Connection {
         self.timings.note_reply(self.unread.len() - before);
     }
 
+    /// Answers the oldest request with a reply that may be large.
+    pub(super) fn reply_in_parts(&mut self, reply: Reply) {
+        let size = if let Reply::Array(_) = reply { reply.size() } else { 0 };
+        if size <= PART || self.was_aborted {
+            return self.reply(&reply);
+        }
+        self.unwritten.push(reply, size);
+        self.timings.note_reply(size);
+    }
+
     /// Sends what no request has asked for.
     pub(super) fn push(&mut self, reply: &Reply) {
-        if !self.was_aborted {
+        if !self.unwritten.is_empty() {
+            self.unwritten.push(reply.clone(), reply.size());
+        } else if !self.was_aborted {
             reply.write(self.session.version, &mut self.unread);
         }
     }
 
-    /// Returns the memory of the requests and replies, of an open `MULTI` block, and of the subscriptions.
+    /// Returns the memory of all that the client has made the node keep.
     pub(super) fn bytes(&self) -> usize {
         let of_words = |words: &Words| words.iter().map(Bytes::len).sum::<usize>();
-        let waiting = match self.waiting.front() {
-            Some(Request::Command(words)) => of_words(words),
-            Some(Request::Multi(multi)) => multi.commands.iter().map(of_words).sum(),
-            Some(Request::Refused(_) | Request::Invalid(_)) | None => 0,
+        let of_request = |request: &Request| match request {
+            Request::Command(words) => of_words(words),
+            Request::Multi(multi) => multi.commands.size(),
+            Request::Refused(_) | Request::Invalid(_) => 0,
         };
+        // So many can wait for a client that does not read. Any others are retried soon.
+        let waiting: usize = self.waiting.iter().take(PREFETCH_BATCH).map(of_request).sum();
         self.parser.memory()
             + waiting
             + self.timings.bytes()
-            + self.session.queued_bytes()
+            + self.session.name.len()
+            + self.session.transaction_bytes()
+            + self.changes.as_ref().map_or(0, |changes| changes.bytes())
+            + self.unwritten.bytes()
             + self.session.subscription_bytes
             + self.unread.len()
     }
@@ -192,10 +216,10 @@ impl Connection {
     }
 
     /// Returns `true` if the connection holds more than its share, and only the client can free that: by reading, or by sending
-    /// the rest of a request or of a `MULTI` block.
+    /// the rest of a request or of a transaction.
     pub(super) fn waits_for_client(&self) -> bool {
         let unfinished = if self.parser.lacks_bytes() { self.parser.len() } else { 0 };
-        self.unread.len() > SHARE || (self.is_idle() && unfinished + self.session.queued_bytes() > SHARE)
+        self.unread.len() > SHARE || (self.is_idle() && unfinished + self.session.transaction_bytes() > SHARE)
     }
 
     /// Returns `true` if the memory of the connection has waited for its client for too long.

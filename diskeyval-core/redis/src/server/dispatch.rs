@@ -7,13 +7,18 @@ use bytes::Bytes;
 use diskeyval_proto::Read;
 
 use super::blind_writes::Gathered;
+use super::clients::steps_of;
 use super::connection::{Activity, Request, SHARE};
 use super::session::Session;
+use super::subscriptions::MAX_CHANGES;
 use super::views::Queue;
 use super::{BUFFERS_FULL, Server};
 use crate::ClientId;
-use crate::commands::{Command, Run, ServerCommand, sentinel_info, table};
-use crate::protocol::{Failure, Outcome, Reply, Words};
+use crate::commands::{Command, Run, ServerCommand, Shared, effort, queued_size, sentinel_info, table};
+use crate::protocol::{Failure, Outcome, PART, Reply, Words};
+
+/// What writing a reply with short items takes.
+const STEPS_PER_BYTE: usize = 4;
 
 /// What becomes of a request.
 enum Next {
@@ -39,10 +44,36 @@ fn refusal(session: &mut Session, command: Option<&Command>, why: Failure) -> Ne
 }
 
 impl Server {
-    /// Begins with the next request of a client. Returns whether there may be another one.
-    pub(super) fn serve(&mut self, id: ClientId) -> bool {
-        let Some(connection) = self.connections.get_mut(&id) else { return false };
-        if connection.is_closing || connection.activity == Activity::Waiting {
+    /// Serves a client until it has to wait. Returns `false` if its turn is over before that.
+    pub(super) fn take_turn(&mut self, id: ClientId) -> bool {
+        let mut steps = 0_usize;
+        while steps <= effort::TURN {
+            self.shared.effort.begin();
+            if !self.serve(id) {
+                return true;
+            }
+            steps = steps.saturating_add(self.shared.effort.steps()).saturating_add(effort::COMMAND);
+        }
+        false
+    }
+
+    /// Goes on with the last request of a client, or begins with the next. Returns whether there may be more to do.
+    fn serve(&mut self, id: ClientId) -> bool {
+        let Some(connection) = self.connections.get_mut(&id).filter(|connection| !connection.is_closing)
+        else {
+            return false;
+        };
+        if !connection.unwritten.is_empty() {
+            connection.unwritten.write(connection.session.version, &mut connection.unread);
+            self.shared.effort.note(STEPS_PER_BYTE * PART);
+            self.answered.push(id);
+            return true;
+        }
+        if let Some(changes) = connection.changes.take() {
+            self.continue_changes(id, *changes);
+            return true;
+        }
+        if connection.activity == Activity::Waiting {
             return false;
         }
         let is_idle = connection.is_idle();
@@ -70,7 +101,7 @@ impl Server {
         match next {
             Next::Written => return true,
             Next::Reply(reply) => {
-                connection.reply(&reply);
+                connection.reply_in_parts(reply);
                 self.shared.requests += 1;
                 self.answered.push(id);
                 return true;
@@ -124,20 +155,16 @@ impl Server {
                 return Next::Reply(self.server_command(id, own, &words));
             }
             _ if session.queued.is_some() => {
-                let bytes = session.queued_bytes() + words.iter().map(Bytes::len).sum::<usize>();
-                let lacks_room = are_buffers_full && bytes > SHARE;
-                self.shared.has_lacked_room |= lacks_room;
-                return enqueue(session, command, &words, limits.max_batch(), lacks_room);
+                return enqueue(session, command, &words, &mut self.shared, are_buffers_full);
             }
             Run::Local(_) if command.name == "ping" && session.only_listens() && words.len() <= 2 => {
                 let text = words.get(1).cloned().unwrap_or_default();
                 return Next::Reply(Reply::Array(vec![Reply::bulk("pong"), Reply::Bulk(text)]));
             }
-            Run::Local(run) => {
-                return Next::Reply(
-                    run(&mut self.shared, &mut session.caller, &words).unwrap_or_else(Reply::Error),
-                );
-            }
+            Run::Local(run) => match run(&mut self.shared, &mut session.caller, &words) {
+                Err(_) if self.shared.effort.is_interrupted() => Queue::Long,
+                outcome => return Next::Reply(outcome.unwrap_or_else(Reply::Error)),
+            },
             Run::Info(_) if session.endpoints.is_sentinel => {
                 return Next::Reply(sentinel_info(&self.shared, &words));
             }
@@ -152,7 +179,13 @@ impl Server {
                 ));
             }
             Run::Info(_) | Run::Server(ServerCommand::Watch | ServerCommand::Sentinel) => Queue::Linearizable,
-            Run::Server(own) => return Next::Reply(self.server_command(id, own, &words)),
+            Run::Server(ServerCommand::Unsubscribe) => {
+                return Next::Reply(self.unsubscribe(id, &words, MAX_CHANGES));
+            }
+            Run::Server(own) => {
+                self.shared.effort.note(steps_of(&words, self.shared.clients));
+                return Next::Reply(self.server_command(id, own, &words));
+            }
             Run::Read(_) => Queue::of_reads(session.read),
             Run::Write(_) | Run::Update(_) | Run::Script | Run::Flush => Queue::Update,
         };
@@ -182,7 +215,8 @@ impl Server {
             ServerCommand::Role => Ok(self.sentinel.role(session, settings)),
             ServerCommand::Sentinel => self.sentinel.command(session, settings, words),
             ServerCommand::Subscribe => self.subscribe(id, words, 0),
-            ServerCommand::Unsubscribe => Ok(self.unsubscribe(id, words)),
+            // In a `MULTI` block, all confirmations are one reply.
+            ServerCommand::Unsubscribe => Ok(self.unsubscribe(id, words, usize::MAX)),
             ServerCommand::Exec | ServerCommand::Quit | ServerCommand::Watch => {
                 unreachable!("these are never queued")
             }
@@ -205,16 +239,19 @@ fn enqueue(
     session: &mut Session,
     command: &Command,
     words: &[Bytes],
-    max_bytes: usize,
-    lacks_room: bool,
+    shared: &mut Shared,
+    are_buffers_full: bool,
 ) -> Next {
+    let lacks_room = are_buffers_full && session.transaction_bytes() + queued_size(words) > SHARE;
+    shared.has_lacked_room |= lacks_room;
     let queued = match command.run {
         Run::Server(ServerCommand::Watch) => {
             return Next::Reply(Reply::Error("ERR WATCH inside MULTI is not allowed".into()));
         }
         Run::Server(ServerCommand::Subscribe) => Err("ERR Command not allowed inside a transaction".into()),
         _ if lacks_room => Err(BUFFERS_FULL.into()),
-        _ => session.enqueue(words, max_bytes),
+        Run::Server(_) => session.enqueue(words, steps_of(words, shared.clients), &shared.settings),
+        _ => session.enqueue(words, 0, &shared.settings),
     };
     queued.map_or_else(|why| refusal(session, None, why), Next::Reply)
 }

@@ -44,6 +44,7 @@ fn is_permanent(why: &Refusal) -> bool {
     match why {
         Refusal::TooLarge { .. }
         | Refusal::BadBatch { .. }
+        | Refusal::NotApplied { .. }
         | Refusal::BadTtl { .. }
         | Refusal::LeaseEnded
         | Refusal::LeaseFull
@@ -104,6 +105,7 @@ mod tests {
         let never = [
             Refusal::TooLarge { what: "key", size: 2, limit: 1 },
             Refusal::BadBatch { why: why() },
+            Refusal::NotApplied { why: why() },
             Refusal::ByNode { why: why(), is_temporary: false },
         ];
         let table = elsewhere_or_later.into_iter().map(|refusal| (refusal.into(), "TRYAGAIN refused: "));

@@ -1,4 +1,4 @@
-//! Requests with long scripts. Another thread carries them out, one at a time, so that no other client waits.
+//! Long requests. Another thread carries them out, one at a time, so that no other client waits.
 
 use alloc::boxed::Box;
 use alloc::vec;
@@ -16,7 +16,7 @@ use crate::commands::{CacheUpdate, Call, Caller, Shared};
 use crate::protocol::Reply;
 use crate::transaction::{Group, ReadWriteSet, Transaction, Uncommitted};
 
-/// A request with a long script, and a copy of all that it needs.
+/// A long request, and a copy of all that it needs.
 #[derive(Debug)]
 pub struct Job {
     request: Request,
@@ -32,13 +32,14 @@ pub struct JobResult {
     attempt: Attempt,
     set: Option<ReadWriteSet>,
     cache_updates: Vec<CacheUpdate>,
+    has_lacked_room: bool,
     /// The revision of the view, and the time of day that the scripts have seen.
     revision: u64,
     unix_ms: u64,
 }
 
 impl Job {
-    /// Carries out the request. This may take up to a second.
+    /// Carries out the request. This may take up to ten seconds.
     pub fn run(self) -> JobResult {
         let (Job { request, caller, mut shared, view, room }, none) = (self, Uncommitted::default());
         let mut call =
@@ -54,7 +55,8 @@ impl Job {
         };
         let set = call.keys.finish();
         let cache_updates = shared.updates_of_job.unwrap_or_default();
-        JobResult { attempt, set, cache_updates, revision: view.revision(), unix_ms: shared.unix_ms }
+        let Shared { has_lacked_room, unix_ms, .. } = shared;
+        JobResult { attempt, set, cache_updates, has_lacked_room, revision: view.revision(), unix_ms }
     }
 }
 
@@ -68,28 +70,55 @@ impl Server {
     }
 
     pub(super) fn start_job(&mut self, id: ClientId, view: &View) {
-        let room = self.room();
         let Some(connection) = self.connections.get_mut(&id) else { return };
         let Some(request) = connection.waiting.pop_front() else { return };
-        let job = Job {
-            request,
-            caller: connection.session.caller.clone(),
-            shared: self.shared.for_job(),
-            view: view.clone(),
-            room,
-        };
-        self.queues.set_script_runs(true);
-        self.ask(Ask::Run(Box::new(job)), InFlight::Job(id));
+        let caller = connection.session.caller.clone();
+        self.run_on_thread(request, caller, view.clone(), InFlight::Job(id));
+    }
+
+    /// Runs the next committed block again whose lists take long, if the thread is free.
+    pub(super) fn start_relisting(&mut self) {
+        while self.queues.is_thread_free()
+            && let Some(attempt) = self.relistings.pop_front()
+        {
+            if let Some((multi, view)) = attempt.block_to_list()
+                && let Some(connection) = self.connections.get(&attempt.client)
+            {
+                let (request, caller) =
+                    (Request::Multi(multi.clone().into()), connection.session.caller.clone());
+                self.run_on_thread(request, caller, view.clone(), InFlight::Relisting(attempt));
+            }
+        }
+    }
+
+    fn run_on_thread(&mut self, request: Request, caller: Caller, view: View, purpose: InFlight) {
+        let job = Job { request, caller, shared: self.shared.for_job(), view, room: self.room() };
+        self.queues.set_job_runs(true);
+        self.ask(Ask::Run(Box::new(job)), purpose);
+    }
+
+    pub(super) fn on_relisting(&mut self, attempt: Attempt, result: Option<Box<JobResult>>) {
+        self.queues.set_job_runs(false);
+        let reply = result.and_then(|mut result| {
+            result
+                .cache_updates
+                .into_iter()
+                .for_each(|update| self.shared.update_cache(attempt.client, update));
+            result.attempt.requests.pop().map(|(_, reply)| reply)
+        });
+        self.reply_with_lists(attempt, reply);
     }
 
     pub(super) fn on_job(&mut self, id: ClientId, result: Option<Box<JobResult>>) {
-        self.queues.set_script_runs(false);
-        let Some(JobResult { attempt, set, cache_updates, revision, unix_ms }) = result.map(|result| *result)
+        self.queues.set_job_runs(false);
+        let Some(JobResult { attempt, set, cache_updates, has_lacked_room, revision, unix_ms }) =
+            result.map(|result| *result)
         else {
             self.end_retries(id);
             return self
-                .finish(id, &Reply::Error("TRYAGAIN the node has no thread for a long script".into()));
+                .finish(id, &Reply::Error("TRYAGAIN the node has no thread for a long request".into()));
         };
+        self.shared.has_lacked_room |= has_lacked_room;
         if self.connections.get(&id).is_none_or(|connection| connection.is_closing) {
             return;
         }

@@ -12,7 +12,7 @@ use diskeyval_proto::{Error, View, Watched};
 use super::connection::Request;
 use super::pipeline::Attempt;
 use super::{Ask, InFlight, Server};
-use crate::commands::Call;
+use crate::commands::{Call, Multi, Postponed};
 use crate::protocol::Reply;
 use crate::transaction::{Transaction, Uncommitted};
 
@@ -41,21 +41,27 @@ impl Listings {
     }
 }
 
+impl Attempt {
+    /// Returns the block that has listed keys, and the latest state before its commit.
+    pub(super) fn block_to_list(&self) -> Option<(&Multi, &View)> {
+        let [(Request::Multi(multi), _)] = &self.requests[..] else { return None };
+        Some((multi, &self.listings.as_ref()?.view))
+    }
+}
+
 impl Server {
     /// Replies to requests that are committed, as soon as their lists are those of that moment.
-    pub(super) fn reply_to_committed(&mut self, mut attempt: Attempt) {
+    pub(super) fn reply_to_committed(&mut self, attempt: Attempt) {
         match &attempt.listings {
             Some(listings) if listings.view.revision() + 1 < listings.committed_at => {
                 self.ask(Ask::Updates(listings.view.position()), InFlight::Listings(attempt));
-                return;
             }
-            Some(listings) if listings.is_outdated => {
-                let replies = self.run_block_again(&attempt, &listings.view);
-                replace_lists(&mut attempt, replies);
-            }
-            Some(_) | None => {}
+            Some(listings) if listings.is_outdated => match self.run_block_again(&attempt) {
+                Some(Err(Postponed::NeedsThread)) => self.relistings.push_back(attempt),
+                reply => self.reply_with_lists(attempt, reply.and_then(Result::ok)),
+            },
+            Some(_) | None => self.reply_to_attempt(attempt),
         }
-        self.reply_to_attempt(attempt);
     }
 
     pub(super) fn on_updates(&mut self, mut attempt: Attempt, watched: Result<Watched, Error>) {
@@ -68,33 +74,29 @@ impl Server {
             listings.view = listings.view.with_updates(&updates, position);
             return self.reply_to_committed(attempt);
         }
-        replace_lists(&mut attempt, None);
-        self.reply_to_attempt(attempt);
+        self.reply_with_lists(attempt, None);
     }
 
-    /// Returns the replies that a block has on another view. Its changes are dropped.
-    fn run_block_again(&mut self, attempt: &Attempt, view: &View) -> Option<Vec<Reply>> {
-        let [(Request::Multi(multi), _)] = &attempt.requests[..] else { return None };
+    /// Returns the reply that a block has on the latest state before its commit. Its changes are dropped.
+    fn run_block_again(&mut self, attempt: &Attempt) -> Option<Result<Reply, Postponed>> {
+        let (multi, view) = attempt.block_to_list()?;
         let (room, none) = (self.room(), Uncommitted::default());
         let caller = self.connections.get(&attempt.client)?.session.caller.clone();
         let keys = Transaction::new(view, &none, self.shared.settings.limits());
-        match Call::new(keys, &mut self.shared, caller, room).multi(multi) {
-            Ok(Reply::Array(replies)) => Some(replies),
-            _ => None,
-        }
+        Some(Call::new(keys, &mut self.shared, caller, room).multi(multi))
     }
-}
 
-/// Takes the lists from other replies to the same block. Without those, each list becomes an error.
-fn replace_lists(attempt: &mut Attempt, mut others: Option<Vec<Reply>>) {
-    let (Some(listings), [(_, Reply::Array(replies))]) = (&attempt.listings, &mut attempt.requests[..])
-    else {
-        return;
-    };
-    for place in &listings.places {
-        replies[*place] = match &mut others {
-            Some(others) => core::mem::replace(&mut others[*place], Reply::Null),
-            None => Reply::Error(UNKNOWN_KEYS.into()),
-        };
+    /// Replies with the lists of another reply to the same block. Without those, each list becomes an error.
+    pub(super) fn reply_with_lists(&mut self, mut attempt: Attempt, mut other: Option<Reply>) {
+        if let (Some(listings), [(_, Reply::Array(replies))]) = (&attempt.listings, &mut attempt.requests[..])
+        {
+            for place in &listings.places {
+                replies[*place] = match &mut other {
+                    Some(Reply::Array(others)) => core::mem::replace(&mut others[*place], Reply::Null),
+                    _ => Reply::Error(UNKNOWN_KEYS.into()),
+                };
+            }
+        }
+        self.reply_to_attempt(attempt);
     }
 }

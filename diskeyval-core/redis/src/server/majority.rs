@@ -5,7 +5,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::internal::mutate;
 use diskeyval_proto::{Error, Instant, Read, Refusal};
 
 use super::errors::is_cut_off;
@@ -59,10 +59,10 @@ impl Server {
             return;
         }
         majority.check_at = Some(self.now + CHECK_INTERVAL);
-        if majority.unconfirmed > 0
-            && majority.unconfirmed.is_multiple_of(MAX_FAILED_CHECKS)
-            && !is(Mutant::ClientsStayWithoutMajority)
-        {
+        let must_disconnect =
+            majority.unconfirmed > 0 && majority.unconfirmed.is_multiple_of(MAX_FAILED_CHECKS);
+        mutate!(must_disconnect, ClientsStayWithoutMajority => false);
+        if must_disconnect {
             if !core::mem::replace(&mut majority.is_lost, true) {
                 log!(
                     warn,

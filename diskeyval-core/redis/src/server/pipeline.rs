@@ -7,14 +7,15 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::internal::mutate;
 use diskeyval_proto::{Instant, MAX_OPERATIONS};
 
 use super::connection::{Connection, Request, SHARE};
 use super::listings::Listings;
+use super::lookahead::Lookahead;
 use super::session::Session;
 use crate::ClientId;
-use crate::commands::{Call, Postponed, Run, table};
+use crate::commands::{Call, Postponed, Run, effort, table};
 use crate::protocol::Reply;
 use crate::transaction::{Limits, MAX_LINKS, ReadWriteSet};
 use diskeyval_proto::internal::ViewExt;
@@ -64,6 +65,7 @@ pub(super) struct Turn {
     pub(super) uncommitted: usize,
     reply_bytes: usize,
     copied: usize,
+    steps: usize,
     scripts_began: Option<Instant>,
     /// Two requests in a row have changed the same key. Each further one gets its own transaction at once, so that none runs twice.
     is_one_by_one: bool,
@@ -115,24 +117,25 @@ pub(super) fn execute(
     let goes_on = connection.waiting.len() + connection.parser.len() > 0
         && !call.keys.view.usage().is_incomplete
         && can_share(&connection.session, &first, may_write, limits);
-    let mut next = Some(first);
+    let (mut next, mut ahead) = (Some(first), Lookahead::default());
     while let Some(request) = next.take() {
         let reply = match run(&mut call, &request) {
             Ok(reply) => reply,
             Err(why) => {
-                connection.waiting.push_front(request);
+                next = Some(request);
                 turn.is_one_by_one = requests.len() == 1;
                 postponed = Some(why);
                 break;
             }
         };
         (turn.requests, turn.reply_bytes) = (turn.requests + 1, turn.reply_bytes + reply.size());
-        let waits_for_commit =
-            call.keys.needs_commit() && !(call.keys.depends_on_others && is(Mutant::RedisCommitsApart));
+        turn.steps = turn.steps.saturating_add(call.shared.effort.steps());
+        let waits_for_commit = call.keys.needs_commit();
+        mutate!(waits_for_commit, RedisCommitsApart => waits_for_commit && !call.keys.depends_on_others);
         if waits_for_commit || matches!(request, Request::Multi(_)) {
             requests.push((request, reply));
         } else {
-            connection.reply(&reply);
+            connection.reply_in_parts(reply);
             answered += 1;
         }
         let script_time =
@@ -141,18 +144,19 @@ pub(super) fn execute(
             && turn.transactions < MAX_LINKS
             && turn.uncommitted + requests.len() < connection.max_pipelined
             && turn.reply_bytes <= SHARE
+            && turn.steps <= effort::TURN
             && turn.copied + call.keys.copied <= MAX_COPIED
             && script_time.is_none_or(|time| time <= MAX_SCRIPT_TIME);
         if goes_on && has_room {
-            next = connection.take_confirmed(limits.max_batch(), |session, request| {
-                can_share(session, request, may_write, limits)
-            });
+            next = ahead.next(connection, &call, may_write);
         }
-        if let Some(request) = next.take_if(|_| turn.is_one_by_one) {
-            connection.waiting.push_front(request);
+        if next.is_some() && turn.is_one_by_one {
             postponed = Some(Postponed::ChangesAgain);
+            break;
         }
     }
+    ahead.put_back(connection);
+    next.into_iter().for_each(|request| connection.waiting.push_front(request));
     (turn.uncommitted, turn.copied) = (turn.uncommitted + requests.len(), turn.copied + call.keys.copied);
     let attempt = Attempt {
         client: call.caller.id,

@@ -10,9 +10,13 @@ use bytes::Bytes;
 use diskeyval_proto::internal::{ViewExt, compact};
 use diskeyval_proto::{MAX_OPERATIONS, Read, View};
 
-use crate::commands::{Caller, Command, Multi, Run, ServerCommand, Shared, Subscription};
-use crate::protocol::{Failure, Outcome, Reply, SYNTAX, Version, Words, integer, unknown_command};
-use crate::transaction::{Keyspace, Limits, OPERATION, WatchedKey};
+use super::BUFFERS_FULL;
+use super::connection::SHARE;
+use crate::commands::{
+    Block, Caller, Command, Multi, Run, ServerCommand, Settings, Shared, Subscription, queued_size,
+};
+use crate::protocol::{Failure, Outcome, Reply, SYNTAX, Version, integer, unknown_command};
+use crate::transaction::{Keyspace, Limits, WatchedKey};
 use crate::users::{DEFAULT, Users};
 use crate::{ClientId, REDIS_VERSION};
 
@@ -34,6 +38,16 @@ const OF_SENTINEL: [&str; 15] = [
     "subscribe",
     "unsubscribe",
 ];
+
+/// The longest name of a client, in bytes.
+const MAX_NAME: usize = 4 << 10;
+
+/// A `MULTI` block can be so many times as large as a commit. It repeats keys and commands, and a commit does
+/// not.
+const COMMITS_PER_BLOCK: usize = 4;
+
+/// The steps of the commands of a block that run after its commit. No other thread can take those.
+const MAX_SERVER_STEPS: usize = 100_000_000;
 
 /// The two ends of a connection.
 #[derive(Clone, Debug, Default)]
@@ -66,21 +80,25 @@ pub(super) struct Session {
     pub(super) queued: Option<Queued>,
     watches: Watches,
     pub(super) subscriptions: BTreeSet<Subscription>,
+    /// How many of them are patterns.
+    pub(super) patterns: usize,
     /// Their memory.
     pub(super) subscription_bytes: usize,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Queued {
-    pub(super) commands: Vec<Words>,
-    bytes: usize,
+    pub(super) commands: Block<Vec<u8>>,
+    server_steps: usize,
     /// Whether a command was refused.
     has_failed: bool,
 }
 
 #[derive(Debug, Default)]
 struct Watches {
+    /// They are sorted.
     keys: Vec<WatchedKey>,
+    bytes: usize,
     /// The reply to the next `EXEC`, if a `WATCH` was refused. Programs do not expect that, and would go on without their guard.
     refusal: Option<Reply>,
 }
@@ -127,6 +145,13 @@ impl Session {
     }
 
     pub(super) fn set_name(&mut self, name: &[u8]) -> Result<(), Failure> {
+        if name.len() > MAX_NAME {
+            let len = name.len();
+            return Err(format!(
+                "ERR the client name has {len} bytes, and the limit is {MAX_NAME}: choose a shorter one"
+            )
+            .into());
+        }
         if !name.iter().all(u8::is_ascii_graphic) {
             return Err("ERR Client names cannot contain spaces, newlines or special characters.".into());
         }
@@ -199,21 +224,27 @@ impl Session {
         Ok(Reply::Map(pairs.into_iter().map(|(key, value)| (Reply::bulk(key), value)).collect()))
     }
 
-    /// Notes the keys of a `WATCH` as a view has them. A key that is watched already stays as it was.
-    pub(super) fn watch(&mut self, names: &[Bytes], view: &View) -> Outcome {
+    /// Notes the keys of a `WATCH` as a view has them. A key that is watched already stays as it was. The
+    /// watched keys may take `room` more bytes.
+    pub(super) fn watch(&mut self, names: &[Bytes], view: &View, limits: Limits, room: usize) -> Outcome {
+        let Watches { keys, bytes, .. } = &mut self.watches;
+        let max_bytes = SHARE.max(bytes.saturating_add(room));
         for key in names.iter().map(|name| self.caller.keyspace.stored(name)) {
-            let keys = &mut self.watches.keys;
-            if keys.iter().any(|watched| watched.key == key) {
+            let Err(place) = keys.binary_search_by(|watched| watched.key.cmp(&key)) else { continue };
+            let existed = view.find(&key).is_some();
+            if key.len() > limits.max_key && !existed {
+                // No client can set this key.
                 continue;
             }
             if keys.len() == MAX_OPERATIONS {
                 return Err(format!("ERR a client can watch {MAX_OPERATIONS} keys").into());
             }
-            keys.push(WatchedKey {
-                since: view.revision(),
-                existed: view.find(&key).is_some(),
-                key: compact(&[&key]),
-            });
+            let size = key.len() + size_of::<WatchedKey>();
+            if *bytes + size > max_bytes {
+                return Err(BUFFERS_FULL.into());
+            }
+            *bytes += size;
+            keys.insert(place, WatchedKey { since: view.revision(), existed, key: compact(&[&key]) });
         }
         Ok(Reply::OK)
     }
@@ -261,23 +292,29 @@ impl Session {
                 Err(Reply::Error("EXECABORT Transaction discarded because of previous errors.".into()))
             }
             Watches { refusal: Some(reply), .. } => Err(reply),
-            Watches { keys, .. } => Ok(Box::new(Multi { commands: queued.commands, watched: keys })),
+            Watches { keys, .. } => Ok(Box::new(Multi { commands: queued.commands.finish(), watched: keys })),
         }
     }
 
-    pub(super) fn queued_bytes(&self) -> usize {
-        self.queued.as_ref().map_or(0, |queued| queued.bytes)
+    /// Returns the memory of the watched keys and of the open `MULTI` block.
+    pub(super) fn transaction_bytes(&self) -> usize {
+        self.watches.bytes + self.queued.as_ref().map_or(0, |queued| queued.commands.size())
     }
 
-    /// Keeps a command until `EXEC`. All of them together may take so many bytes.
-    pub(super) fn enqueue(&mut self, words: &[Bytes], max_bytes: usize) -> Outcome {
+    /// Keeps a command until `EXEC`. It takes `server_steps` after the commit.
+    pub(super) fn enqueue(&mut self, words: &[Bytes], server_steps: usize, settings: &Settings) -> Outcome {
         let queued = self.queued.get_or_insert_default();
-        queued.bytes += words.iter().map(|word| word.len() + OPERATION).sum::<usize>();
-        if queued.bytes > max_bytes {
-            return Err("ERR the transaction is too large".into());
+        let by_values = COMMITS_PER_BLOCK * settings.limits().max_batch();
+        let (most, limit) =
+            (by_values, "about 8 times `maxValue`").min((settings.buffer_bytes(), "`bufferBytes`"));
+        if queued.commands.size() + queued_size(words) > most {
+            return Err(format!("ERR the commands of the transaction have more than {most} bytes ({limit}): split it, or send a pipeline without MULTI").into());
         }
-        // A copy: the words would hold the memory of everything that has arrived at the same time.
-        queued.commands.push(words.iter().map(|word| compact(&[word])).collect());
+        if queued.server_steps.saturating_add(server_steps) > MAX_SERVER_STEPS {
+            return Err("ERR CLIENT and other commands about connections would take more than 100 ms of the transaction: send them outside MULTI".into());
+        }
+        queued.server_steps += server_steps;
+        queued.commands.push(words);
         Ok(Reply::Simple("QUEUED"))
     }
 }

@@ -11,7 +11,7 @@ use super::callers::log_flush;
 use super::connection::Request;
 use super::errors::reply_text;
 use super::pipeline::{self, Attempt, Executed, Turn};
-use super::{Ask, InFlight, MAX_GATHERING, Server, sentinel};
+use super::{Ask, BUFFERS_FULL, InFlight, MAX_GATHERING, Server, sentinel};
 use crate::ClientId;
 use crate::commands::{Call, Flush, Postponed, Run, ServerCommand, table};
 use crate::protocol::{Failure, Reply, Words};
@@ -28,7 +28,7 @@ pub(super) enum Queue {
     Update,
     /// Requests that have had a view of a majority. Any later view will do, so this one takes no round trip.
     Retry,
-    /// Such requests with long scripts, one at a time.
+    /// Long requests, one at a time.
     Long,
 }
 
@@ -62,7 +62,7 @@ struct Waiting {
     clients: VecDeque<ClientId>,
     /// When the next view is asked for although others are in flight.
     due_at: Option<Instant>,
-    /// The views in flight; of [`Queue::Long`], also the running script.
+    /// The views in flight; of [`Queue::Long`], also the running job.
     in_flight: usize,
 }
 
@@ -92,7 +92,12 @@ impl Queues {
         !waiting.clients.is_empty() || waiting.in_flight > 0
     }
 
-    pub(super) fn set_script_runs(&mut self, runs: bool) {
+    /// Returns `true` if no job runs, and none is about to.
+    pub(super) fn is_thread_free(&self) -> bool {
+        self.0[Queue::Long as usize].in_flight == 0
+    }
+
+    pub(super) fn set_job_runs(&mut self, runs: bool) {
         self.0[Queue::Long as usize].in_flight = usize::from(runs);
     }
 }
@@ -269,13 +274,17 @@ impl Server {
 
     /// Carries out a command that needs a view and no transaction.
     fn carry_out_alone(&mut self, id: ClientId, run: Run, words: &Words, view: &View) {
+        let (limits, room) = (self.shared.settings.limits(), self.room());
         let Some(connection) = self.connections.get_mut(&id) else { return };
         let session = &mut connection.session;
         let reply = match run {
-            Run::Server(ServerCommand::Watch) => session.watch(&words[1..], view).unwrap_or_else(|why| {
-                session.note_refusal(table::of(words).ok(), &why);
-                Reply::Error(why)
-            }),
+            Run::Server(ServerCommand::Watch) => {
+                session.watch(&words[1..], view, limits, room).unwrap_or_else(|why| {
+                    self.shared.has_lacked_room |= why == BUFFERS_FULL;
+                    session.note_refusal(table::of(words).ok(), &why);
+                    Reply::Error(why)
+                })
+            }
             Run::Server(ServerCommand::Subscribe) => {
                 return self.subscribe_confirmed(id, words, view.revision());
             }
@@ -286,6 +295,7 @@ impl Server {
             },
         };
         self.finish(id, &reply);
+        self.measure(id);
     }
 
     /// Refuses all requests of a client that would have shared a view.

@@ -66,6 +66,59 @@ fn an_edit_logs_about_what_it_changes() {
     check_edits(&mut local);
 }
 
+/// A turn ends when its edits have copied 32 MiB.
+#[test]
+fn pipelined_edits_do_not_copy_their_value_each_time() {
+    let mut local = with_large_values(false);
+    for edit in
+        ["SETRANGE text #00 x", "APPEND text #", "HSET hash f7.# ________________________________________"]
+    {
+        let lines: Vec<String> = (100..600).map(|nth| edit.replace('#', &nth.to_string())).collect();
+        local.updates.clear();
+        logged(&mut local, &lines.iter().map(String::as_str).collect::<Vec<_>>(), false);
+        assert_eq!(local.updates.len(), 1, "{edit}");
+    }
+    expect(
+        &mut local,
+        &[("GETRANGE text 59899 59901", "$3\r\nvxv"), ("GETRANGE text -6 -1", "$6\r\n598599")],
+    );
+}
+
+#[test]
+fn an_edit_in_place_changes_no_earlier_reply() {
+    let mut local = with_large_values(false);
+    let lines = ["SETRANGE text 0 a", "SETRANGE text 1 b", "GETRANGE text 0 2", "SETRANGE text 0 xyz"];
+    assert!(ask_as(&mut local, CLIENT, &lines).contains("\r\nabv\r\n"));
+    expect(&mut local, &[("GETRANGE text 0 3", "$4\r\nxyzv")]);
+}
+
+/// With so many keys, the server takes several requests of a pipeline at once.
+#[test]
+fn requests_that_were_taken_ahead_keep_their_order() {
+    let mut local = spacious();
+    for thousand in 0..21 {
+        let ops = (0..1000).map(|key| Op::set(format!("{thousand}.{key}"), ""));
+        _ = local.write(ops.collect::<Vec<_>>().into());
+    }
+    let (mut lines, mut expected) = (Vec::new(), String::new());
+    for round in 1..40 {
+        lines.extend((0..round).map(|key| format!("STRLEN 1.{key}")));
+        lines.extend([format!("APPEND 1.{round} x"), "APPEND 1.0 x".into(), "APPEND 1.0 x".into()]);
+        expected += &format!(
+            ":{}\r\n{}:{}\r\n:{}\r\n",
+            2 * round - 2,
+            ":1\r\n".repeat(round),
+            2 * round - 1,
+            2 * round
+        );
+        if round % 3 == 0 {
+            lines.push("PING".into());
+            expected += "+PONG\r\n";
+        }
+    }
+    assert_eq!(ask_as(&mut local, CLIENT, &lines.iter().map(String::as_str).collect::<Vec<_>>()), expected);
+}
+
 #[test]
 fn a_cluster_without_level_3_gets_whole_values() {
     let mut local = with_large_values(true);
@@ -111,4 +164,32 @@ fn keys_are_counted_and_drawn_in_each_database() {
         info.contains("db0:keys=2,expires=0,avg_ttl=0\r\ndb1:keys=1,expires=1,avg_ttl=0\r\ndb10:keys=1,"),
         "{info}"
     );
+}
+
+#[test]
+fn the_count_of_a_block_follows_its_changes() {
+    let mut local = LocalRedis::default();
+    expect(&mut local, &[("MSET a 1 b 1", "+OK")]);
+    let steps = [
+        ("GET a", 2),
+        ("SET c 1", 3),
+        ("SET a 2", 3),
+        ("DEL a c", 1),
+        ("COPY b b DB 1", 1),
+        ("SELECT 1", 1),
+        ("SET x 1", 2),
+        ("SELECT 0", 1),
+        ("SET a 3", 2),
+        #[cfg(feature = "scripts")]
+        ("EVAL \"redis.call('del', 'a', 'b') error()\" 0", 2),
+    ];
+    ask(&mut local, &request("MULTI"));
+    steps.iter().for_each(|(line, _)| _ = ask_as(&mut local, CLIENT, &[line, "DBSIZE"]));
+    let replies = local.ask(&request("EXEC"));
+    let mut rest = replies.splitn(2, |byte| *byte == b'\n').last().expect("a list");
+    for (line, count) in steps {
+        let mut reply = Vec::new();
+        (0..2).for_each(|_| read_reply(&mut rest, &mut reply));
+        assert!(reply.ends_with(format!("\n:{count}\r\n").as_bytes()), "{line}");
+    }
 }

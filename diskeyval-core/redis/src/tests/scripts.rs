@@ -28,6 +28,7 @@ fn a_script_that_fails_or_exceeds_a_limit_has_no_effect() {
         ("pcall(string.rep, ('x'):rep(1000), 1e6)", "memory"),
         ("(''):rep(1e9)", "steps"),
         ("('a'):rep(100):find(('a*'):rep(30) .. 'b')", "steps"),
+        ("('x'):rep(1e4):gsub('.', ('y'):rep(1e5))", "memory"),
         ("table.insert({}, -1e9, 1)", "steps"),
         ("unpack({}, 0, 2 ^ 31 - 1)", "30 bits"),
         ("local t = {} t[1] = t return t", "ERR"),
@@ -52,6 +53,19 @@ fn a_script_that_fails_or_exceeds_a_limit_has_no_effect() {
         assert_eq!(ask(&mut local, &eval("return redis.call('dbsize')")), ":1\r\n", "{script}");
     }
     assert!(ask(&mut local, &eval("\x1bLuaQ")).contains("Error compiling"));
+}
+
+#[test]
+fn the_edits_of_a_failed_script_are_undone_and_those_before_it_stay() {
+    let failing = "EVAL \"redis.call('setrange', 'k', 0, 'X') redis.call('append', 'k', 'Y') error()\" 0";
+    let appending = "EVAL \"redis.call('append', 'k', 'b')\" 0";
+    let edits = ["SETRANGE k 0 a", appending, failing, "APPEND k c"];
+    for requests in [edits.to_vec(), [&["MULTI"][..], &edits, &["EXEC"]].concat()] {
+        let mut local = spacious();
+        ask(&mut local, &set("k", 70_000));
+        ask_as(&mut local, CLIENT, &requests);
+        expect(&mut local, &[("GETRANGE k 0 1", "$2\r\nav"), ("GETRANGE k 69999 -1", "$3\r\nvbc")]);
+    }
 }
 
 #[test]

@@ -18,7 +18,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Change, Mutant, is};
+use diskeyval_proto::internal::{Change, mutate};
 
 use super::groups::Group;
 use super::sets::{Entry, Limits, MAX_COMPARED, ReadWriteSet};
@@ -69,8 +69,8 @@ impl<M> Group<M> {
 impl<M> Chain<M> {
     /// Adds a transaction to the last link or to a new one. Returns its member if it fits neither.
     fn add(&mut self, member: M, mut set: ReadWriteSet) -> Result<(), M> {
-        let changes_again =
-            set.write_set().any(|key| self.last.set.changes(key)) && !is(Mutant::RedisMergesCommits);
+        let changes_again = set.write_set().any(|key| self.last.set.changes(key));
+        mutate!(changes_again, RedisMergesCommits => false);
         let is_new = changes_again || !self.last.set.can_take(&set, self.limits);
         let position = self.earlier.len() + usize::from(is_new);
         for (key, entry) in set.entries.iter_mut().filter(|(key, _)| !self.last.set.changes(key)) {

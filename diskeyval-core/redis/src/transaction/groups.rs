@@ -2,12 +2,13 @@
 //!
 //! Independent groups have chains of their own, so that a conflict over one key does not concern the clients of other keys.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use diskeyval_proto::Expiry;
 use diskeyval_proto::internal::Change;
+use hashbrown::HashTable;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::chain::MAX_LINKS;
 use super::sets::ReadWriteSet;
@@ -15,9 +16,9 @@ use super::sets::ReadWriteSet;
 /// The most bytes of values that transactions on one view have set and replaced again. They are all held until the commit.
 const MAX_REPLACED: usize = 8 << 20;
 
-/// The changes of the transactions on one view so far.
+/// The changes of the transactions on one view so far. Every access to a key looks here first, so this is no tree.
 #[derive(Debug, Default)]
-pub(crate) struct Uncommitted(BTreeMap<Bytes, Changed>);
+pub(crate) struct Uncommitted(HashTable<(Bytes, Changed)>);
 
 /// A key after its last change.
 #[derive(Debug)]
@@ -34,7 +35,12 @@ pub(super) struct Changed {
 
 impl Uncommitted {
     pub(super) fn get(&self, key: &[u8]) -> Option<&Changed> {
-        self.0.get(key)
+        self.0.find(xxh3_64(key), |(other, _)| other == key).map(|(_, changed)| changed)
+    }
+
+    fn get_or_insert(&mut self, key: &Bytes, unchanged: Changed) -> &mut Changed {
+        let entry = self.0.entry(xxh3_64(key), |(other, _)| other == key, |(other, _)| xxh3_64(other));
+        &mut entry.or_insert_with(|| (key.clone(), unchanged)).into_mut().1
     }
 }
 
@@ -85,15 +91,13 @@ impl<M> Groups<M> {
         }
         for (key, entry) in &set.entries {
             let Some(change) = &entry.access.change else {
-                self.uncommitted
-                    .get(key)
-                    .map(|changed| changed.by)
-                    .into_iter()
-                    .for_each(|by| self.join(by, place));
+                if let Some(changed) = self.uncommitted.get(key) {
+                    self.join(changed.by, place);
+                }
                 continue;
             };
             let unchanged = Changed { value: None, expiry: Expiry::Keep, by: place, count: 0 };
-            let before = self.uncommitted.0.entry(key.clone()).or_insert(unchanged);
+            let before = self.uncommitted.get_or_insert(key, unchanged);
             let (value, expiry) = match change {
                 Change::Set(value, Expiry::Keep) => (Some(value.clone()), before.expiry),
                 Change::Set(value, expiry) => (Some(value.clone()), *expiry),

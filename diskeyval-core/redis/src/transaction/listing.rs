@@ -1,10 +1,12 @@
 //! Counts and lists the keys of a transaction.
 
+use alloc::vec::Vec;
+
 use bytes::{Buf, Bytes};
 use diskeyval_proto::KeyRange;
 use diskeyval_proto::internal::{Change, KeyRangeExt, ViewExt};
 
-use super::{Keyspace, Transaction, locate};
+use super::{Entry, Keyspace, Transaction, locate};
 
 /// Returns the name of a key of the store in its database.
 fn name(mut key: Bytes) -> Bytes {
@@ -12,18 +14,51 @@ fn name(mut key: Bytes) -> Bytes {
     key
 }
 
+/// The number of keys that a connection sees in a database, with the changes of its transaction.
+pub(super) struct Count {
+    database: u8,
+    ranges: Vec<KeyRange>,
+    keys: usize,
+}
+
 impl Transaction<'_> {
     /// Returns the number of keys that a connection sees. The time does not depend on that number.
     pub(crate) fn count(&mut self, keyspace: &Keyspace) -> usize {
         self.listings += 1;
+        if let Some(count) = self.count.as_ref().filter(|count| count.database == keyspace.database) {
+            return count.keys;
+        }
         let count = |range: &KeyRange| {
-            let changed = self.set.write_set().filter(|key| range.contains(key));
-            changed.fold(self.view.count(range), |count, key| {
-                let is_set = matches!(self.change_of(key), Some(Change::Set(..)));
-                count + usize::from(is_set) - usize::from(self.view.find(key).is_some())
+            let changed = self.entries_in(range.clone()).filter(|(_, entry)| entry.has_change());
+            changed.fold(self.view.count(range), |count, (key, entry)| {
+                count + usize::from(self.exists(key, Some(entry))) - usize::from(self.exists(key, None))
             })
         };
-        keyspace.ranges(b"", false).iter().map(count).sum()
+        let ranges = keyspace.ranges(b"", false);
+        let keys = ranges.iter().map(count).sum();
+        self.count.insert(Count { database: keyspace.database, ranges, keys }).keys
+    }
+
+    /// Keeps the number of keys right while a key gets another entry.
+    pub(super) fn recount(&mut self, key: &[u8], next: Option<&Entry>) {
+        let (before, after) = (self.exists(key, self.set.entries.get(key)), self.exists(key, next));
+        if let Some(count) = &mut self.count
+            && count.ranges.iter().any(|range| range.contains(key))
+        {
+            count.keys = count.keys + usize::from(after) - usize::from(before);
+        }
+    }
+
+    /// Returns whether a key exists if it has this entry.
+    fn exists(&self, key: &[u8], entry: Option<&Entry>) -> bool {
+        match entry.and_then(|entry| entry.access.change.as_ref()) {
+            Some(change) => matches!(change, Change::Set(..)),
+            None => self.view.find(key).is_some(),
+        }
+    }
+
+    fn entries_in(&self, range: KeyRange) -> impl Iterator<Item = (&Bytes, &Entry)> {
+        self.set.entries.range(range.start().clone()..).take_while(move |(key, _)| range.contains(key))
     }
 
     /// Returns the name of any key that a connection sees, chosen by a random number.
@@ -62,8 +97,8 @@ impl Transaction<'_> {
     pub(crate) fn range(&self, range: KeyRange) -> impl Iterator<Item = (Bytes, &[u8])> {
         let stored = self.view.pairs(&range).map(|(key, found)| (key.to_bytes(), found.value));
         let mut stored = stored.filter(|(key, _)| self.change_of(key).is_none()).peekable();
-        let set = self.set.entries.iter().filter_map(move |(key, entry)| match &entry.access.change {
-            Some(Change::Set(value, _)) if range.contains(key) => Some((key.clone(), &value[..])),
+        let set = self.entries_in(range).filter_map(|(key, entry)| match &entry.access.change {
+            Some(Change::Set(value, _)) => Some((key.clone(), &value[..])),
             _ => None,
         });
         let mut set = set.peekable();

@@ -202,7 +202,12 @@ impl ReadWriteSet {
         self.entries.iter().filter(|(_, entry)| entry.has_change()).map(|(key, _)| key)
     }
 
-    pub(crate) fn changes(&self, key: &[u8]) -> bool {
+    /// Returns the keys of both sets, and whether each is changed.
+    pub(crate) fn accesses(&self) -> impl Iterator<Item = (&Bytes, bool)> {
+        self.entries.iter().map(|(key, entry)| (key, entry.has_change()))
+    }
+
+    pub(super) fn changes(&self, key: &[u8]) -> bool {
         self.entries.get(key).is_some_and(Entry::has_change)
     }
 

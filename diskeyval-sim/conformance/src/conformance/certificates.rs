@@ -56,8 +56,9 @@ use crate::processes::lock;
 /// engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Log {
-    /// In events of `tracing`: the reason in a field `why`, and the node's name in a field `node`. The target does not
-    /// matter. An event with a field `peer` or `conn` counts only if it has the visitor's address in a field `from`.
+    /// In events of `tracing`: the reason in a field `why`, and the node's name in a field `node`. The target
+    /// does not matter. An event with a field `peer` or `conn` counts only if it has the visitor's address in
+    /// a field `from`.
     Tracing,
     /// It does not log the reason.
     Nowhere,
@@ -109,7 +110,7 @@ fn judge(world: &World<'_>, case: &Case) {
     let listener =
         TestListener::new(test_peer::receive(world.issuer.server(&credentials), hello.clone(), ends.clone()));
     let subject = Subject::start(world, &own, listener.address);
-    subject.dials(case.dialled);
+    subject.check_outbound(case.dialled);
     if matches!(case.dialled, Verdict::Refused(_)) {
         subject.until("the other end is told", || !lock(&ends).is_empty());
         assert_ne!(lock(&ends)[0], End::HungUp, "a refused peer gets the refusal");
@@ -118,8 +119,8 @@ fn judge(world: &World<'_>, case: &Case) {
     subject.until("it is gone", || !subject.is_linked(PEER));
     let mut conversation =
         Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&credentials))));
-    let end = conversation.meet(&hello, || subject.is_linked(PEER));
-    subject.turned(case.dials, end.as_ref());
+    let end = conversation.handshake_until(&hello, || subject.is_linked(PEER));
+    subject.check_inbound(case.dials, end.as_ref());
     drop(conversation);
     subject.stop();
 }

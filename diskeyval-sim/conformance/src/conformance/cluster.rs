@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use diskeyval_core::{Config, NodeId, Outcome, Tls};
 use serde_json::Value;
 
-use super::AGES;
+use super::LONG_TIMEOUT;
 use super::remote::{Gone, Remote, tail};
 use super::words::{Ask, Found, Told, Trouble};
 use crate::processes::{Layout, Passage, Proxies, lock};
@@ -289,7 +289,7 @@ pub(super) fn member(status: &Value, other: usize) -> Option<&Value> {
 
 /// Waits until a condition holds.
 pub(super) fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let end = Instant::now() + AGES;
+    let end = Instant::now() + LONG_TIMEOUT;
     while !holds() {
         assert!(Instant::now() < end, "in vain: {what}");
         thread::sleep(Duration::from_millis(10));

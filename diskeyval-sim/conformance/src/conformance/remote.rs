@@ -9,7 +9,7 @@ use std::{env, fs};
 
 use diskeyval_core::Config;
 
-use super::AGES;
+use super::LONG_TIMEOUT;
 use super::served::{CYCLE, PART, SERVE};
 use super::words::{Ask, Told};
 use crate::processes::Child;
@@ -33,7 +33,7 @@ impl Remote {
     /// request is answered.
     pub(super) fn ask(&self, ask: Ask, budget: Duration) -> Result<Told, Gone> {
         let what = format!("{:.80}", format!("{ask:?}"));
-        match self.begin(ask, budget).recv_timeout(budget + AGES) {
+        match self.begin(ask, budget).recv_timeout(budget + LONG_TIMEOUT) {
             Ok(told) => Ok(told),
             Err(RecvTimeoutError::Disconnected) => Err(Gone),
             Err(RecvTimeoutError::Timeout) => {
@@ -54,7 +54,7 @@ impl Remote {
 
     /// Waits until it has ended. Returns whether it ended gracefully.
     pub(super) fn ended(&self) -> bool {
-        let status = self.child.wait(AGES);
+        let status = self.child.wait(LONG_TIMEOUT);
         status.unwrap_or_else(|| panic!("the process of {} does not end", self.name)).success()
     }
 }

@@ -9,7 +9,7 @@ use diskeyval_core::{Answer, Config, Standing};
 
 use super::leftovers::left;
 use super::words::{Ask, Told};
-use super::{AGES, Adapter, Node};
+use super::{Adapter, LONG_TIMEOUT, Node};
 use crate::processes::{Request, answer, lock, report, requests};
 
 /// The environment variable that makes a program run a node, with one of the values below.
@@ -111,7 +111,7 @@ fn cycle(adapter: &impl Adapter, config: &Config) -> Result<(), String> {
     let mut first = None;
     for _ in 0..CYCLES {
         let node = adapter.start(config.clone())?;
-        poll("the node serves", || match node.ask(diskeyval_core::Request::Status, AGES) {
+        poll("the node serves", || match node.ask(diskeyval_core::Request::Status, LONG_TIMEOUT) {
             Answer::Status(status) => status.standing == Standing::Member,
             _ => false,
         })?;
@@ -130,7 +130,7 @@ fn cycle(adapter: &impl Adapter, config: &Config) -> Result<(), String> {
 }
 
 fn poll(what: &str, mut holds: impl FnMut() -> bool) -> Result<(), String> {
-    let end = Instant::now() + AGES;
+    let end = Instant::now() + LONG_TIMEOUT;
     while !holds() {
         if Instant::now() > end {
             return Err(format!("in vain: {what}"));

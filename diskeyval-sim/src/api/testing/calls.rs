@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use diskeyval_checker::history::{Action, Operation, Outcome, Record};
-use diskeyval_core::{Answer, Batch, Command, Error, Expect, Expiry, Outcome as Written, Request, Ticket};
+use diskeyval_core::{
+    Answer, Batch, Command, Error, Expect, Expiry, Outcome as Written, Read, Request, Ticket,
+};
 use diskeyval_proto::inspect::operation::{self, Effect, Needs, operations};
 use diskeyval_proto::text::escape;
 
@@ -18,6 +20,8 @@ pub(super) struct Calls {
     operations: BTreeMap<Ticket, Operation>,
     /// The keys with a change that a history cannot express.
     left_out: BTreeSet<String>,
+    /// The prefixes of appends, whose keys it cannot name.
+    appended: BTreeSet<String>,
 }
 
 impl Calls {
@@ -25,6 +29,7 @@ impl Calls {
         self.operations
             .values()
             .filter(|op| !self.left_out.contains(&op.key))
+            .filter(|op| !self.appended.iter().any(|prefix| op.key.starts_with(prefix)))
             .cloned()
             .map(Record::Operation)
             .collect()
@@ -47,6 +52,8 @@ fn swap(expect: &Expect, value: Option<&Bytes>) -> Option<Action> {
 /// Returns the keys that a request reads alone or changes, each with its action if a history has one.
 fn actions(request: &Request) -> Vec<(Bytes, Option<Action>)> {
     let (key, action) = match request {
+        // It promises no more than its revision.
+        Request::Get { read: Read::AtLeast(_), .. } => return Vec::new(),
         Request::Get { key, .. } => (key, Some(Action::Get { outcome: Outcome::Unknown })),
         Request::Write(Command::Set { key, value }) => {
             (key, Some(Action::Set { value: text(value), outcome: Outcome::Unknown }))
@@ -60,7 +67,7 @@ fn actions(request: &Request) -> Vec<(Bytes, Option<Action>)> {
 }
 
 fn actions_of_batch(batch: &Batch) -> Vec<(Bytes, Option<Action>)> {
-    let changes = operations(batch).filter(|op| !matches!(op.effect, Effect::Check | Effect::CheckNone));
+    let changes = operations(batch).filter(|op| !op.effect.is_check());
     let action = |op: operation::Operation| match (batch.len(), &op.effect, &op.needs) {
         (1, Effect::Set(value, Expiry::Keep | Expiry::Never), Needs::Like(expect)) => {
             (op.key.clone(), swap(expect, Some(value)))
@@ -82,6 +89,10 @@ fn outcome<T, U>(result: &Result<T, Error>, convert: impl FnOnce(&T) -> U) -> Ou
 impl CallLog for Calls {
     fn asked(&mut self, at: Time, place: Place, ticket: Ticket, request: &Request) {
         let client = place.number();
+        if let Request::Batch(batch) = request {
+            let appends = operations(batch).filter(|op| matches!(op.effect, Effect::Append(..)));
+            self.appended.extend(appends.map(|op| text(&op.key)));
+        }
         for (key, action) in actions(request) {
             let key = text(&key);
             match action {

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use clap::{ArgGroup, Parser, Subcommand};
 use diskeyval_sim::draw::Wishes;
 use diskeyval_sim::faults::{Fault, parse_list};
+use diskeyval_sim::internal::draw::kinds::{Seed, split_kind};
 use diskeyval_sim::internal::linear::Budget;
 use diskeyval_sim::plan::text::{parse_span, write_span};
 
@@ -105,9 +106,9 @@ Examples:
   sim explore                                  all ready-made scopes, with one move
   sim explore election --moves 2
   sim explore mine.schedule --out found.schedule
-Scopes: election, leader-change, failover, membership, lease-read, follower-read, expiring-lock,
-moving-client, upgrade, reset-node, snapshot, discovery-founding, discovery-in-memory,
-discovery-replacing.
+Scopes: election, leader-change, failover, membership, lease-read, follower-read, follower-write,
+expiring-lock, moving-client, upgrade, reset-node, snapshot, discovery-founding,
+discovery-in-memory, discovery-replacing.
 A move changes one step: a message is late or lost, a disk or a timer is late, a node crashes.
 Exit code 3: no violation was found, but a budget was used up.";
 
@@ -153,6 +154,7 @@ const HUNT_HELP: &str = "\
 Examples:
   sim hunt --seeds 0..2000
   sim hunt --seeds 5000.. --time-limit 10m    as many seeds as fit into ten minutes
+  sim hunt --seeds discovery:0..500           only runs of one kind: load, programs, discovery, pressure, stops, init or ranges
 The last lines are a table of the events that the runs have reached, and a list of those that none has reached.
 Only a violation fails a hunt, unless you add --require-coverage.";
 
@@ -172,7 +174,7 @@ Examples:
   sim mutants
   sim mutants --only no-read-round --trace trace.txt
   sim mutants --recorded --search-for 20s
-  sim mutants --only silence-shrinks --seeds 9223372036854775808..9223372036854785808    discovery alone
+  sim mutants --only silence-shrinks --seeds discovery:0..10000
 Each mutant is a wrong behaviour with a name, compiled into the core by its feature `mutants`. `cargo sim` has that
 feature; without it, this command builds itself again from its sources.
 A hint is the case that found a mutant last. If it misses, --recorded searches on: first in cases of its kind (seeds,
@@ -210,7 +212,7 @@ pub(crate) struct WishArgs {
 
 #[derive(clap::Args)]
 pub(crate) struct RunArgs {
-    /// The seed that determines the run.
+    /// The seed that determines the run: a number, or a kind of run and a number, as in `discovery:7`.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_seed, default_value_t = 0)]
     pub(crate) seed: u64,
     #[command(flatten)]
@@ -370,7 +372,7 @@ pub(crate) struct MutantsArgs {
     #[arg(long, conflicts_with = "recorded")]
     pub(crate) table: bool,
     /// Run only this seed.
-    #[arg(long, requires = "only")]
+    #[arg(long, requires = "only", value_parser = parse_seed)]
     pub(crate) seed: Option<u64>,
     /// Shrink the seed that finds the mutant to a schedule file of this name; with `--only`.
     #[arg(long, requires = "only", value_name = "FILE", conflicts_with_all = ["trace", "history", "html"])]
@@ -386,7 +388,7 @@ pub(crate) struct MutantsArgs {
 }
 
 fn parse_seed(text: &str) -> Result<u64, String> {
-    text.parse().map_err(|_| format!("{text:?} is not a seed: use a whole number from 0 to {}", u64::MAX))
+    text.parse().map(|Seed(seed)| seed)
 }
 
 /// A range of seeds.
@@ -395,15 +397,20 @@ pub(crate) struct Seeds(pub(crate) Range<u64>);
 
 fn parse_seeds(text: &str) -> Result<Seeds, String> {
     let wrong = || format!("{text:?} is not a range of seeds: use for example 0..2000");
-    let (from, to) = text.split_once("..").ok_or_else(wrong)?;
+    let (kind, numbers) = split_kind(text)?;
+    let count = kind.end - kind.start;
+    let (from, to) = numbers.split_once("..").ok_or_else(wrong)?;
     let from: u64 = from.parse().map_err(|_| wrong())?;
-    let to = if to.is_empty() { u64::MAX } else { to.parse().map_err(|_| wrong())? };
+    let to = if to.is_empty() { count } else { to.parse().map_err(|_| wrong())? };
     if from >= to {
         return Err(format!(
             "there is no seed in {from}..{to}: the second number must be larger than the first"
         ));
     }
-    Ok(Seeds(from..to))
+    if to > count {
+        return Err(format!("this kind of run has only {count} seeds: use a smaller range"));
+    }
+    Ok(Seeds(kind.start + from..kind.start + to))
 }
 
 /// The seeds in which a mutant is searched for.

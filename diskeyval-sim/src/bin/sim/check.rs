@@ -18,7 +18,7 @@ pub(crate) fn check(args: &CheckArgs) -> Result<ExitCode, Failure> {
 }
 
 /// Help for a file that is no history.
-const FORM: &str = "docs/src/testing.md says what a history is; `sim run --history FILE` writes one";
+const FORM: &str = "docs/src/property-tests.md says what a history is; `sim run --history FILE` writes one";
 
 fn read(file: &Path) -> Result<History, Failure> {
     if file == Path::new("-") {

@@ -5,6 +5,8 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
 
+use diskeyval_proto::text::one_line;
+
 /// A rule was violated, or a mutant was not found.
 pub(crate) const VIOLATED: u8 = 1;
 /// The arguments or files are invalid.
@@ -25,9 +27,9 @@ impl Failure {
         Failure(format!("{}: {why}", file.display()))
     }
 
-    /// An input file is missing or invalid.
+    /// An input file is missing or invalid. The reason may quote any bytes of it.
     pub(crate) fn of_input(file: &Path, why: impl Display, remedy: &str) -> Failure {
-        Failure(format!("{}: {why} ({remedy})", file.display()))
+        Failure(format!("{}: {} ({remedy})", file.display(), one_line(&shortened(why.to_string()))))
     }
 
     /// Combines several failures; `None` if there are none.
@@ -42,6 +44,16 @@ impl Failure {
         let _ = writeln!(io::stderr(), "error: {}", self.0);
         ExitCode::from(BAD_INPUT)
     }
+}
+
+/// Cuts the middle out of a long message. Its end often has the remedy.
+fn shortened(mut message: String) -> String {
+    const KEPT: usize = 1000;
+    if message.len() > 2 * KEPT {
+        let middle = message.floor_char_boundary(KEPT)..message.ceil_char_boundary(message.len() - KEPT);
+        message.replace_range(middle, "…");
+    }
+    message
 }
 
 /// Prints a line. A reader that closes the pipe early is no error: the exit code has the result.

@@ -1,6 +1,5 @@
 //! `sim explore`: visits all runs of scopes, up to a bound.
 
-use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::Instant;
@@ -10,6 +9,7 @@ use diskeyval_sim::internal::explore::{Bounds, Counts, End, Scope};
 use crate::args::ExploreArgs;
 use crate::exit::{Failure, UNDECIDED, say};
 use crate::hunt::jobs;
+use crate::input::read_text;
 use crate::progress::Progress;
 use crate::shrink::write_failing;
 
@@ -65,7 +65,7 @@ pub(crate) fn scopes(wanted: &[String]) -> Result<Vec<(String, Scope)>, Failure>
             return Ok((name.clone(), scope));
         }
         let file = Path::new(name);
-        let text = fs::read_to_string(file).map_err(|error| Failure::of_input(file, error, &help))?;
+        let text = read_text(file).map_err(|error| Failure::of_input(file, error, &help))?;
         Ok((name.clone(), Scope::parse(&text).map_err(|error| Failure::of_input(file, error, &help))?))
     };
     if wanted.is_empty() { &all } else { wanted }.iter().map(find).collect()

@@ -5,6 +5,7 @@ use std::thread::{self, available_parallelism};
 use std::time::{Duration, Instant};
 
 use diskeyval_sim::internal::draw::FIRST_UNDER_LOAD;
+use diskeyval_sim::internal::draw::kinds::Seed;
 use diskeyval_sim::internal::hunt::{Bag, Quarry, hunt as hunt_seeds};
 
 use crate::args::{HuntArgs, list_faults};
@@ -56,6 +57,7 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
     let mut passed = true;
     for (seed, violation) in &bag.failed {
         passed = false;
+        let seed = Seed(*seed);
         say(format_args!("seed {seed}: {}", violation.to_string().replace('\n', " ")));
         say(format_args!("replay: cargo sim run --seed {seed}{}", args.wishes.typed()));
     }
@@ -71,8 +73,10 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
     }
     if bag.seeds < total && bag.failed.is_empty() {
         // Seeds are started in order, and each that was started has ended.
-        let (first, count) = (quarry.seeds.start, bag.seeds);
-        say(format_args!("the time limit was reached after {count} seeds: {first}..{}", first + count));
+        let first = Seed(quarry.seeds.start);
+        let (_, number) = first.split();
+        let count = bag.seeds;
+        say(format_args!("the time limit was reached after {count} seeds: {first}..{}", number + count));
     }
     if passed {
         say("no rule is violated");

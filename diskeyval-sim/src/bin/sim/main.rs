@@ -7,6 +7,7 @@ mod exit;
 mod explore;
 mod hunt;
 mod images;
+mod input;
 mod look;
 mod mutants;
 mod progress;

@@ -1,14 +1,15 @@
 //! `sim run` and `sim replay`: run one plan.
 
-use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
 
+use diskeyval_sim::internal::draw::kinds::Seed;
 use diskeyval_sim::internal::draw::plan_of;
 use diskeyval_sim::plan::Plan;
 
 use crate::args::{ReplayArgs, RunArgs, list_faults};
 use crate::exit::{Failure, say};
+use crate::input::read_text;
 use crate::look::look;
 
 pub(crate) fn run(args: &RunArgs) -> Result<ExitCode, Failure> {
@@ -21,7 +22,7 @@ pub(crate) fn run(args: &RunArgs) -> Result<ExitCode, Failure> {
         say(plan.to_string().trim_end());
         return Ok(ExitCode::SUCCESS);
     }
-    let command = format!("cargo sim run --seed {}{}", args.seed, args.wishes.typed());
+    let command = format!("cargo sim run --seed {}{}", Seed(args.seed), args.wishes.typed());
     look(&plan, args.seed, &command, &args.look)
 }
 
@@ -35,6 +36,6 @@ const FORM: &str = "`sim run --seed 0 --plan` prints a schedule";
 
 /// Reads a schedule file.
 pub(crate) fn read_plan(file: &Path) -> Result<Plan, Failure> {
-    let text = fs::read_to_string(file).map_err(|error| Failure::of_input(file, error, FORM))?;
+    let text = read_text(file).map_err(|error| Failure::of_input(file, error, FORM))?;
     Plan::parse(&text).map_err(|error| Failure::of_input(file, error, FORM))
 }

@@ -30,6 +30,8 @@ struct Direction {
     /// The number of faults that block it.
     blocks: u32,
     slower: Duration,
+    /// The time that it takes without any fault.
+    distance: Duration,
 }
 
 impl Routes {
@@ -81,11 +83,16 @@ impl Routes {
     }
 
     pub(super) fn slower(&self, from: usize, to: usize) -> Duration {
-        self.nodes[from].to[to].slower + self.far_ends(from, to).map(|far| far.delay).sum::<Duration>()
+        let Direction { slower, distance, .. } = self.nodes[from].to[to];
+        slower + distance + self.far_ends(from, to).map(|far| far.delay).sum::<Duration>()
     }
 
     pub(super) fn set_slower(&mut self, from: usize, to: usize, by: Duration) {
         self.nodes[from].to[to].slower = by;
+    }
+
+    pub(super) fn set_distance(&mut self, from: usize, to: usize, time: Duration) {
+        self.nodes[from].to[to].distance = time;
     }
 
     /// Returns the ends of a link that are far. A client outside the cluster stands beside its node.
@@ -108,7 +115,7 @@ impl Routes {
         self.far_ends(from, to).map(|far| far.rate).min()
     }
 
-    /// Ends all blocks and delays.
+    /// Ends all blocks and delays. Distances stay.
     pub(super) fn heal(&mut self) {
         for node in &mut self.nodes {
             node.isolations = 0;

@@ -9,14 +9,18 @@ use crate::trace::observe::Violation;
 /// A process that keeps to the protocol.
 #[derive(Clone, Copy)]
 pub(crate) enum Peer {
-    Node(usize),
+    /// A connection may be older than the present process of a node, so `was_old` says whether any has run the release before.
+    Node {
+        node: usize,
+        was_old: bool,
+    },
     Client(u64),
 }
 
 impl Peer {
     fn name(self) -> String {
         match self {
-            Peer::Node(node) => name(node),
+            Peer::Node { node, .. } => name(node),
             Peer::Client(client) => format!("c{client}"),
         }
     }
@@ -24,7 +28,9 @@ impl Peer {
 
 /// Checks why one process closes its connection to another. `replica` is the id of the other one, if addresses pass from id to id.
 pub(crate) fn check_close(one: Peer, other: Peer, replica: Option<&NodeId>, why: &CloseReason) -> Checked {
+    let was_old = |peer| matches!(peer, Peer::Node { was_old: true, .. });
     let is_accusation = match why {
+        CloseReason::Version { .. } => !was_old(one) && !was_old(other),
         CloseReason::WrongPeer { wanted, .. } => replica.is_none_or(|id| id == wanted),
         _ => matches!(
             why,
@@ -33,7 +39,6 @@ pub(crate) fn check_close(one: Peer, other: Peer, replica: Option<&NodeId>, why:
                 | CloseReason::OwnName
                 | CloseReason::ClusterName { .. }
                 | CloseReason::OtherStorage { .. }
-                | CloseReason::Version { .. }
                 | CloseReason::FrameTooLarge { .. }
                 | CloseReason::Malformed
                 | CloseReason::OutOfPlace

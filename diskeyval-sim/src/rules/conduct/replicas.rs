@@ -53,7 +53,7 @@ impl Replicas {
     pub(crate) fn check_founders(&self, members: &Members) -> Checked {
         match members.seats.len() {
             count if count < self.voters => {
-                Err(Violation::new("A1", format!("a cluster is founded with {count} voters")))
+                Err(Violation::new("A1", format!("a cluster is bootstrapped with {count} voters")))
             }
             _ => Ok(()),
         }

@@ -2,7 +2,8 @@
 
 use core::time::Duration;
 
-use diskeyval_core::NodeId;
+use diskeyval_core::{NodeId, Request};
+use diskeyval_proto::inspect::operation::needs_level_four;
 
 use super::Checked;
 use crate::trace::notes::name;
@@ -19,6 +20,8 @@ pub(crate) struct Upgrades {
     election_timeout: Duration,
     /// Whether there was a request that needs a new kind of log entry.
     was_asked: bool,
+    /// Whether there was a count or an append.
+    was_asked_for_level_four: bool,
     has_discovery: bool,
     nodes: Vec<Process>,
 }
@@ -32,7 +35,13 @@ struct Process {
 
 impl Upgrades {
     pub(super) fn new(election_timeout: Duration, has_discovery: bool) -> Upgrades {
-        Upgrades { election_timeout, was_asked: false, has_discovery, nodes: Vec::new() }
+        Upgrades {
+            election_timeout,
+            was_asked: false,
+            was_asked_for_level_four: false,
+            has_discovery,
+            nodes: Vec::new(),
+        }
     }
 
     pub(super) fn add_node(&mut self) {
@@ -48,6 +57,10 @@ impl Upgrades {
         self.was_asked = true;
     }
 
+    pub(crate) fn note_request(&mut self, request: &Request) {
+        self.was_asked_for_level_four |= matches!(request, Request::Batch(batch) if needs_level_four(batch));
+    }
+
     /// Checks that the program of the release before gets no log entry that it does not understand, from its peers or its disk,
     /// and that no node writes one unasked.
     pub(super) fn turn(&mut self, turn: &Turn<'_>, has_led: bool, names: &[NodeId]) -> Checked {
@@ -57,6 +70,9 @@ impl Upgrades {
                 ("U2", "has a new kind of log entry, but there was no batch")
             }
             () if turn.engine.level() <= OLD_LEVEL => return Ok(()),
+            () if !self.was_asked_for_level_four => {
+                ("U2", "has left the release before behind, but there was no count or append")
+            }
             () if self.nodes[turn.node].is_old => {
                 ("U1", "has a log entry that its older program does not understand")
             }

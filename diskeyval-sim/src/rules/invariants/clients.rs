@@ -69,6 +69,17 @@ struct Then {
     committed: u64,
 }
 
+impl Then {
+    /// Returns the oldest state that a read may return.
+    fn oldest_state(self, read: Read) -> u64 {
+        match read {
+            Read::Local => 0,
+            Read::AtLeast(revision) => revision.min(self.committed),
+            _ => self.committed,
+        }
+    }
+}
+
 #[derive(Clone, Debug, Hash)]
 enum Asked {
     Write(Sent),
@@ -364,7 +375,7 @@ impl Clients {
                 }
             }
             (Asked::Scan(scan, read), Answer::Scanned(Ok(page))) => {
-                let from = if *read == Read::Local { 0 } else { pending.then.committed };
+                let from = pending.then.oldest_state(*read);
                 self.check_page(&name(node), scan, from, page, findings);
             }
             (Asked::Scan(..), _) => {}

@@ -6,7 +6,7 @@
 //! nothing else shows the fact.
 //!
 //! Order of reading: disks are here, elections in `elections.rs`, the entries of leaders in `entries.rs`,
-//! memberships in `seats.rs`, commits in `commits.rs`, messages in `words.rs`, new clusters from one node in
+//! memberships in `seats.rs`, commits in `commits.rs` and `shared_commits.rs`, messages in `words.rs`, new clusters from one node in
 //! `recoveries.rs`.
 
 mod commits;
@@ -16,6 +16,7 @@ mod recoveries;
 mod replicas;
 mod resets;
 mod seats;
+mod shared_commits;
 #[cfg(test)]
 mod tests;
 mod words;

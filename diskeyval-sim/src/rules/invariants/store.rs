@@ -14,12 +14,15 @@
 //! 6. Batches and ticks have a time. A key can expire at a time, or with its lease; a tick deletes what is due, up to
 //!    4096 keys and the other keys of the last lease. Any other write of a key lets it stay, except an addition.
 //! 7. An operation can patch a value, or demand that its key is absent and was not deleted after a revision. That revision must not
-//!    lie before the first entry with such an operation.
+//!    lie before the first entry with such an operation, or with a count or an append.
+//! 8. A check can count the keys of a range. An append sets the key that its prefix, the revision and its number among the appends of
+//!    the batch make, unless a key lies at or after that one and has the same first digit.
 
 mod batch;
 mod clients;
 mod expiry;
 mod identity;
+mod sightings;
 mod sizes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +31,7 @@ use bytes::Bytes;
 use diskeyval_core::{
     Batch, BatchResult, Change, Command, Expect, Incarnation, NodeId, OpResult, Outcome, Versioned,
 };
-use diskeyval_proto::inspect::operation::level_three;
+use diskeyval_proto::inspect::operation::{level_three, needs_level_four};
 use diskeyval_proto::inspect::{OfClient, What};
 
 pub(crate) use expiry::Expired;
@@ -145,7 +148,9 @@ impl StoreModel {
             }
             What::Batch { session, seq, floor, time, client, batch } => {
                 self.advance(*time);
-                if level_three(batch).any(|more| more.patch.is_some() || more.absent_since.is_some()) {
+                if level_three(batch).any(|more| more.patch.is_some() || more.absent_since.is_some())
+                    || needs_level_four(batch)
+                {
                     self.level_three_at.get_or_insert(self.applied);
                 }
                 self.write(*session, *seq, *floor, *client, || Sent::batch(batch))

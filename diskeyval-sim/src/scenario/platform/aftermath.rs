@@ -22,7 +22,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     let Some(status) = platform.engine(holder).map(|engine| engine.status()) else { return Ok(()) };
     let mut clusters = blank.iter().filter_map(|replica| platform.engine(*replica)?.status().cluster_id);
     if clusters.any(|cluster| Some(cluster) != status.cluster_id) {
-        return Err(Violation::new("A6", "a cluster is founded beside a replica with data").into());
+        return Err(Violation::new("A6", "a cluster is bootstrapped beside a replica with data").into());
     }
     // The history of a program ends with its cluster.
     if platform.world.variants.is_of_user() || status.leader.is_some() {

@@ -77,7 +77,7 @@ fn start(platform: &mut Platform<'_, '_>, saved: Option<&Saved>) -> Checked {
     let mut is_spared = platform.choices.chance(1, 2);
     platform.wait_by("I3", budget * 3, Duration::ZERO, "`init` starts a cluster", |platform| {
         let founder = |decisions: &[(usize, String)]| {
-            decisions.iter().find(|(_, what)| what.starts_with("founds")).map(|(by, _)| *by)
+            decisions.iter().find(|(_, what)| what.starts_with("bootstraps")).map(|(by, _)| *by)
         };
         let until = platform.world.now + MS * 250;
         platform.world.run(until, |world| !is_spared && founder(&world.fleet.decisions).is_some())?;
@@ -155,10 +155,10 @@ fn save(platform: &mut Platform<'_, '_>, replica: usize) -> Checked<Saved> {
 
 /// Checks that the cluster is either empty and counts from 1, or has the backup and higher revisions than the former one.
 fn check_restore(platform: &mut Platform<'_, '_>, saved: &Saved) -> Checked {
-    let is_restored = |call: &(usize, String)| call.1.starts_with("founds a cluster from a backup");
+    let is_restored = |call: &(usize, String)| call.1.starts_with("bootstraps a cluster from a backup");
     let was_restored = platform.world.fleet.decisions.iter().any(is_restored);
     let may_be_empty =
-        platform.world.fleet.decisions.iter().any(|(_, what)| what.starts_with("founds a cluster with"));
+        platform.world.fleet.decisions.iter().any(|(_, what)| what.starts_with("bootstraps a cluster with"));
     for replica in platform.world.running(0) {
         let node = platform.world.node_of(replica);
         let Some(Answer::Viewed(Ok(view))) =

@@ -18,7 +18,7 @@ const FORGETS_AFTER: Duration = Duration::from_secs(30);
 
 impl Platform<'_, '_> {
     fn await_cluster(&mut self, limit: Duration, although: &str) -> Checked {
-        let what = format!("a cluster is founded although {although}");
+        let what = format!("a cluster is bootstrapped although {although}");
         self.wait(limit, SECOND / 4, &what, |platform| Ok(platform.world.fleet.is_founded))
     }
 

@@ -70,7 +70,7 @@ impl Platform<'_, '_> {
         replicas
     }
 
-    /// Runs for longer than a founding takes. Meanwhile the platform probes the replicas, if the name depends on that.
+    /// Runs for longer than a bootstrap takes. Meanwhile the platform probes the replicas, if the name depends on that.
     pub(super) fn outlast(&mut self) -> Checked {
         let end = self.world.now + self.discovery.patience() * 2;
         while self.world.now < end {
@@ -84,7 +84,9 @@ impl Platform<'_, '_> {
 
     pub(super) fn expect_no_cluster(&self, although: &str) -> Checked {
         match self.world.fleet.is_founded {
-            true => Err(Violation::new("A1", format!("a cluster is founded although {although}")).into()),
+            true => {
+                Err(Violation::new("A1", format!("a cluster is bootstrapped although {although}")).into())
+            }
             false => Ok(()),
         }
     }
@@ -92,10 +94,10 @@ impl Platform<'_, '_> {
     /// Waits until a replica decides to found the cluster, and returns it.
     pub(super) fn founder(&mut self) -> Checked<usize> {
         let find = |decisions: &[(usize, String)]| {
-            decisions.iter().find(|(_, what)| what.starts_with("founds")).map(|(by, _)| *by)
+            decisions.iter().find(|(_, what)| what.starts_with("bootstraps")).map(|(by, _)| *by)
         };
         let limit = self.discovery.patience() * 3 + SECOND * 5;
-        self.wait(limit, Duration::ZERO, "a replica founds the cluster", |platform| {
+        self.wait(limit, Duration::ZERO, "a replica bootstraps the cluster", |platform| {
             let until = platform.world.now + SECOND;
             Ok(platform.world.run(until, |world| find(&world.fleet.decisions).is_some())?)
         })?;

@@ -4,6 +4,7 @@
 //! changes.
 
 mod failovers;
+mod shared_commits;
 
 use core::time::Duration;
 
@@ -19,7 +20,7 @@ use crate::schedule::plan::{
 /// Separates this stream from the others that begin with the same number.
 const STREAM: u64 = 0x6d_6f_6d_65_6e_74;
 
-/// Draws at most one scenario, and perhaps one about failovers, if the settings allow it.
+/// Draws at most one scenario, and perhaps one about failovers and one about shared commits, if the settings allow it.
 pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
     if wishes.faults.is_some() || setting.nodes < 3 {
         return;
@@ -55,6 +56,7 @@ pub(super) fn draw(wishes: &Wishes, setting: &Setting, deeds: &mut Vec<Deed>) {
     }
     if !may_be_replaced {
         script.disturb_failovers();
+        script.disturb_shared_commits();
     }
 }
 

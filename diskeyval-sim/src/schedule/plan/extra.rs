@@ -14,7 +14,7 @@ use super::{Deed, Target, What};
 #[cfg(doc)]
 use crate::schedule::faults::Fault;
 use kinds::kinds;
-pub(crate) use parameter::Group;
+pub(crate) use parameter::{Group, Place};
 pub(crate) use scenario::Scenario;
 
 const SHORT: core::ops::RangeInclusive<Duration> = Duration::ZERO..=Duration::from_secs(1);
@@ -146,6 +146,10 @@ kinds! {
         /// The nodes lack the option `bootstrap`, so an operator calls `init`. Then all volumes are lost. With `backups`, some calls
         /// at replicas have a backup, for which there are no reference models: only the rules of conduct and progress are checked.
         Init = "init" { backups: bool },
+        /// During the whole run, a round trip between two nodes takes so much `time` more. A later line overrides an earlier one.
+        RoundTrip = "round-trip" { between: Place, and: Place, time: Duration [SHORT] },
+        /// The programs with counts, additions and appends run in place of those with locks. They begin `after` a time.
+        Ranges = "ranges" { after: Duration },
     }
 }
 
@@ -183,6 +187,14 @@ impl ExtraSetting {
     /// Returns the deed that stands for this setting. Its time means nothing.
     pub(crate) fn deed(self) -> Deed {
         Deed { at: Duration::ZERO, what: What::Extra(Extra::Setting(self)) }
+    }
+
+    /// Returns when the programs with ranges begin, if a plan has them.
+    pub(crate) fn ranges_after(deeds: &[Deed]) -> Option<Duration> {
+        ExtraSetting::all_of(deeds).find_map(|setting| match setting {
+            ExtraSetting::Ranges { after } => Some(after),
+            _ => None,
+        })
     }
 
     /// Returns the settings among the deeds of a plan.
@@ -246,7 +258,7 @@ mod tests {
 
     #[test]
     fn the_reference_of_schedules_has_every_name() {
-        let reference = include_str!("../../../../docs/schedules.md");
+        let reference = include_str!("../../../../docs/internals/schedules.md");
         for name in ExtraFault::NAMES.iter().chain(ExtraSetting::NAMES) {
             assert!([' ', '`'].iter().any(|end| reference.contains(&format!("- `{name}{end}"))), "{name}");
         }

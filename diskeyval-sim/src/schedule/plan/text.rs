@@ -7,7 +7,7 @@
 //! at 2250ms crash leader n1 group 0 for 300ms strength 0
 //! ```
 //!
-//! `docs/schedules.md` explains every line.
+//! `docs/internals/schedules.md` explains every line.
 
 use core::fmt::{self, Write as _};
 use core::time::Duration;
@@ -181,6 +181,7 @@ fn verb(request: Request) -> (&'static str, Option<usize>) {
         Request::SwapRevision => ("swap-revision", None),
         Request::Add => ("add", None),
         Request::Batch => ("batch", None),
+        Request::Append => ("append", None),
         Request::SetExpiring => ("set-expiring", None),
         Request::Lease => ("lease", None),
         Request::EndLease => ("end-lease", None),
@@ -315,7 +316,7 @@ pub(super) fn number<T: core::str::FromStr>(text: &str) -> Result<T, String> {
     text.parse().map_err(|_| format!("{text:?} is no number that fits here: say a whole one"))
 }
 
-fn read_node(text: &str) -> Result<usize, String> {
+pub(super) fn read_node(text: &str) -> Result<usize, String> {
     let place: Option<usize> = text.strip_prefix('n').and_then(|number| number.parse().ok());
     place.and_then(|place| place.checked_sub(1)).ok_or_else(|| format!("{text:?} is no node: say n1, n2, …"))
 }
@@ -432,6 +433,7 @@ fn read_verb(text: &str, size: Option<usize>) -> Result<Request, String> {
         Request::SwapRevision,
         Request::Add,
         Request::Batch,
+        Request::Append,
         Request::SetExpiring,
         Request::Lease,
         Request::EndLease,

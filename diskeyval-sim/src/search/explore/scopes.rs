@@ -24,6 +24,7 @@ const SCOPES: &[(&str, &str)] = &[
     ("membership", include_str!("scopes/membership.schedule")),
     ("lease-read", include_str!("scopes/lease-read.schedule")),
     ("follower-read", include_str!("scopes/follower-read.schedule")),
+    ("follower-write", include_str!("scopes/follower-write.schedule")),
     ("expiring-lock", include_str!("scopes/expiring-lock.schedule")),
     ("moving-client", include_str!("scopes/moving-client.schedule")),
     ("upgrade", include_str!("scopes/upgrade.schedule")),

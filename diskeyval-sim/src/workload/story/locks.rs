@@ -1,4 +1,7 @@
 //! Follows who holds each lock and lease, and who waits.
+//!
+//! A cycle of waits is only a line of the story, and no violation: two correct replicas can each hold one
+//! shard, and stand by for the other.
 
 use core::time::Duration;
 

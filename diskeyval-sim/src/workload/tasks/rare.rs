@@ -1,4 +1,6 @@
 //! Lets a request end with an error that the manual allows, and that the simulated load is too small to cause.
+//!
+//! A call that is refused in this way is never sent, so every guarantee still holds.
 
 use core::time::Duration;
 
@@ -42,7 +44,7 @@ pub(super) fn draw(
             Failure::After(doubt)
         });
     }
-    if system.draw(Rare::FullQuota).is_some() && adds_keys(request, leader) {
+    if system.draw(Rare::FullQuota).is_some() && adds_keys(request, most_advanced(hands, leader)) {
         return Some(Failure::Before(out_of_memory(1 << 30, leader.leader()?.clone())));
     }
     let number = system.draw(Rare::Refusal)?;
@@ -71,18 +73,27 @@ pub(super) fn draw(
     Some(Failure::Before(refusals.swap_remove(number % refusals.len()).into()))
 }
 
+/// Returns the node that has applied most. A follower of three may have answered a write that its leader has not applied yet.
+fn most_advanced<'e>(hands: &'e Hands<'_, '_>, leader: &'e Engine) -> &'e Engine {
+    let engines = (0..hands.nodes()).filter_map(|node| hands.machines.engine(node));
+    let of_this_leader = engines.filter(|engine| engine.leader() == leader.leader());
+    of_this_leader.max_by_key(|engine| engine.vitals().applied).unwrap_or(leader)
+}
+
 /// Returns `true` if a request writes a key that does not exist, and deletes none.
-fn adds_keys(request: &Request, leader: &Engine) -> bool {
+fn adds_keys(request: &Request, engine: &Engine) -> bool {
     let is_new = |key: &bytes::Bytes| {
         let read = Request::Get { key: key.clone(), read: Read::Local };
-        matches!(leader.local_state().answer(&read), Some(Answer::Read(Ok(None))))
+        matches!(engine.local_state().answer(&read), Some(Answer::Read(Ok(None))))
     };
     match request {
         Request::Write(Command::Set { key, .. } | Command::CompareAndSet { key, .. }) => is_new(key),
         Request::Batch(batch) => {
             operations(batch).all(|op| !matches!(op.effect, Effect::Delete))
-                && operations(batch)
-                    .any(|op| matches!(op.effect, Effect::Set(..) | Effect::Add { .. }) && is_new(&op.key))
+                && operations(batch).any(|op| match op.effect {
+                    Effect::Set(..) | Effect::Add { .. } => is_new(&op.key),
+                    effect => matches!(effect, Effect::Append(..)),
+                })
         }
         _ => false,
     }

@@ -53,6 +53,8 @@ enum Op {
     LeaseGet,
     /// Takes and releases a lock that nobody else wants.
     Lock,
+    /// The same, but does not wait for the release.
+    LockDrop,
     HotLock,
     /// Increments the shared counter by a function of the program.
     HotUpdate,

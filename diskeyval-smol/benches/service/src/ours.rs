@@ -58,6 +58,7 @@ macro_rules! store {
                     Op::Get => _ = self.get(key)$(.$wait)??,
                     Op::LeaseGet => _ = self.get_with(key, Read::Lease)$(.$wait)??,
                     Op::Lock => self.lock(key, TTL)$(.$wait)??.unlock()$(.$wait)??,
+                    Op::LockDrop => drop(self.lock(key, TTL)$(.$wait)??),
                     Op::HotLock => self.lock(HOT, TTL)$(.$wait)??.unlock()$(.$wait)??,
                     Op::HotUpdate => _ = self.update(HOT, incremented)$(.$wait)??,
                     Op::HotAdd => _ = self.add(HOT, 1)$(.$wait)??,

@@ -1,4 +1,7 @@
 //! The leases and locks that the program has. Those of callers that still wait for a lock are not here.
+//!
+//! A shutdown spares a plain lease only once the program has read its remaining time. If it spared all, a
+//! registration would outlive each deploy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;

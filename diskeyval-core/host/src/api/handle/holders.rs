@@ -4,12 +4,13 @@ use bytes::Bytes;
 use diskeyval_proto::internal::{Found, ViewExt};
 use diskeyval_proto::{Error, IntoBytes, KeyRange, Read, Request};
 
-use super::{Handle, Mirror, MirrorView, answered};
+use super::{Handle, KeepAlive, Mirror, MirrorView, answered};
 use crate::api::lock_queue::queue_prefix;
 
 /// The process that holds a lock, or has won an election.
 ///
-/// This is what the cluster knows. The process itself may not have noticed yet, or may be dead until its time to live is over.
+/// This is what the cluster knows. The process itself may not have noticed yet, or may be dead until its time
+/// to live is over.
 #[doc(alias = "leader")]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -47,7 +48,11 @@ fn holder_in(queue: &MirrorView<Bytes>) -> Option<Holder> {
     first_of(queue.stored().map(Found::from))
 }
 
-/// Follows who holds a lock.
+/// Follows who holds a lock, or has won an election
+/// ([`Store::watch_holder`](crate::store::Store::watch_holder)).
+///
+/// Like a [`Mirror`], it can be stale, and can skip a holder. Only a [`Lock`](crate::Lock) says that this
+/// process holds the lock. It keeps its client running, but not its node.
 #[derive(Clone, Debug)]
 pub struct HolderWatcher {
     queue: Mirror<Bytes>,
@@ -55,12 +60,23 @@ pub struct HolderWatcher {
 }
 
 impl HolderWatcher {
-    /// Returns the holder, as far as this process knows. Does not wait.
+    pub(crate) fn keeping(self, keeps: KeepAlive) -> HolderWatcher {
+        HolderWatcher { queue: self.queue.keeping(keeps), ..self }
+    }
+
+    /// Returns the holder, or `None` if there is none. Does not wait.
     pub fn current(&self) -> Option<Holder> {
         holder_in(&self.queue.view())
     }
 
-    /// Waits until the holder is another one than this has returned last, or than at the beginning.
+    /// Waits until the holder is another one than this method has returned last, or than at the beginning.
+    /// Returns the new one.
+    ///
+    /// # Errors
+    /// As [`Mirror::changed`].
+    ///
+    /// # Cancellation
+    /// Dropping the future loses no change.
     pub async fn changed(&mut self) -> Result<Option<Holder>, Error> {
         loop {
             let holder = holder_in(&self.queue.changed().await?);

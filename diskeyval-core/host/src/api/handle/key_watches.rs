@@ -265,7 +265,10 @@ impl Actions {
             }
             // The answers are not needed: a lease that is not renewed expires.
             let handle = Handle::new(shared.clone(), REQUEST_TIMEOUT);
-            drop(handle.end_lease(number));
+            // After an unlock, the node has given up the lease before it reports the deletion.
+            if shared.published.read(|state| state.keeps_lease(number)) {
+                drop(handle.end_lease(number));
+            }
             if matches!(change, KeyChange::Overwritten) {
                 // The key may have left its lease, and would block the lock for ever.
                 drop(handle.delete(key));

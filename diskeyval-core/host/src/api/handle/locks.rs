@@ -8,13 +8,14 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::internal::{Mutant, is, mutate};
 use diskeyval_proto::{Doubt, Error, Instant, IntoBytes, Read, Refusal};
+use futures_core::Stream;
 
 use super::key_watches::KeyWatch;
+use super::leases::Entered;
 use super::predecessor::Search;
-use super::{Handle, Lease, Lock};
-use crate::api::lock_queue::LockPlace;
+use super::{Handle, KeepAlive, Lease, Lock};
 
 /// The interval at which to check whether the caller of a command has disconnected. The check needs no request.
 pub(crate) const CALLER_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -76,11 +77,14 @@ impl Handle {
 
     /// Takes a lock if no process holds it or waits for it.
     pub async fn try_lock(&self, name: impl IntoBytes, ttl: Duration) -> Result<Option<Lock>, Error> {
-        let Some((mut lease, place, revision)) = self.enter_queue(&name.into_bytes(), ttl, true).await?
+        let Some(Entered { mut lease, place, revision, .. }) =
+            self.enter_queue(&name.into_bytes(), ttl, true).await?
         else {
             return Ok(None);
         };
-        if lease.is_lost() && !is(Mutant::LossUnnoticed) {
+        let is_lost = lease.is_lost();
+        mutate!(is_lost, LossUnnoticed => false);
+        if is_lost {
             return Err(Refusal::LeaseEnded.into());
         }
         lease.depend_on(place.key(), revision);
@@ -102,11 +106,11 @@ impl Handle {
 
     async fn enqueue(&self, name: &[u8], ttl: Duration, limit: WaitLimit<'_>) -> Result<Option<Lock>, Error> {
         for _ in 0..MAX_REQUEUES {
-            let Some((mut lease, place, revision)) = self.enter_queue(name, ttl, false).await? else {
+            let Some(mut entered) = self.enter_queue(name, ttl, false).await? else {
                 continue;
             };
-            match self.wait_in_queue(&mut lease, &place, revision, limit).await {
-                Ok(holds) => return holds.then(|| Lock::new(lease, revision)).transpose(),
+            match self.wait_in_queue(&mut entered, limit).await {
+                Ok(holds) => return holds.then(|| Lock::new(entered.lease, entered.revision)).transpose(),
                 Err(Error::Refused(Refusal::LeaseEnded)) => {}
                 Err(error) => return Err(error),
             }
@@ -114,15 +118,13 @@ impl Handle {
         Err(Refusal::LeaseEnded.into())
     }
 
-    /// Waits until no key is before the own one, which has this revision. Returns `false` if the caller waits no longer.
-    async fn wait_in_queue(
-        &self,
-        lease: &mut Lease,
-        place: &LockPlace,
-        revision: u64,
-        limit: WaitLimit<'_>,
-    ) -> Result<bool, Error> {
+    /// Waits until no key is before the own one. Returns `false` if the caller waits no longer.
+    async fn wait_in_queue(&self, entered: &mut Entered, limit: WaitLimit<'_>) -> Result<bool, Error> {
+        let Entered { ref mut lease, ref place, revision, is_alone } = *entered;
         let own = lease.depend_on(place.key(), revision);
+        if is_alone {
+            return take_turn(lease, limit);
+        }
         let mut search = Search::new(place, revision);
         loop {
             let found = self.get_with(place.key().clone(), Read::Local);
@@ -130,13 +132,7 @@ impl Handle {
             if found.await?.is_none_or(|found| found.revision != revision) {
                 return Err(Refusal::LeaseEnded.into());
             }
-            let Some(predecessor) = predecessor else {
-                // A node that was cut off does not know that others have the lock.
-                return match lease.is_lost() && !is(Mutant::LossUnnoticed) {
-                    true => Err(Refusal::LeaseEnded.into()),
-                    false => Ok(!limit.has_left()),
-                };
-            };
+            let Some(predecessor) = predecessor else { return take_turn(lease, limit) };
             let before = self.watch_key((predecessor.key, predecessor.revision), predecessor.seen, None);
             if !self.wait_for_change(lease, [&before, &own], limit).await? {
                 return Ok(false);
@@ -157,11 +153,13 @@ impl Handle {
             if left.is_zero() || limit.has_left() {
                 return Ok(false);
             }
-            let remaining = match lease.time_left() {
-                Duration::ZERO if is(Mutant::LossUnnoticed) => CALLER_POLL_INTERVAL,
-                Duration::ZERO => return Err(Refusal::LeaseEnded.into()),
-                remaining => remaining,
-            };
+            let mut remaining = lease.time_left();
+            if remaining.is_zero() && is(Mutant::LossUnnoticed) {
+                remaining = CALLER_POLL_INTERVAL;
+            }
+            if remaining.is_zero() {
+                return Err(Refusal::LeaseEnded.into());
+            }
             let span = left
                 .min(remaining)
                 .min(limit.is_caller_waiting.map_or(Duration::MAX, |_| CALLER_POLL_INTERVAL));
@@ -183,6 +181,7 @@ impl Handle {
             ttl,
             attempt: Mutex::default(),
             has_halted: false,
+            keeps: None,
         }
     }
 
@@ -209,9 +208,23 @@ impl Handle {
     }
 }
 
+/// Ends the wait of a process that has no predecessor. Returns `false` if the caller waits no longer.
+fn take_turn(lease: &Lease, limit: WaitLimit<'_>) -> Result<bool, Error> {
+    // A node that was cut off does not know that others have the lock.
+    let is_lost = lease.is_lost();
+    mutate!(is_lost, LossUnnoticed => false);
+    if is_lost {
+        return Err(Refusal::LeaseEnded.into());
+    }
+    Ok(!limit.has_left())
+}
+
 type Elected = Option<Result<Lock, Error>>;
 
-/// The elections in which this process takes part. It keeps its place in the queue until it is elected or dropped.
+/// The elections in which this process takes part ([`Store::campaign`](crate::store::Store::campaign)). As a stream, it returns what [`next`](Campaign::next) does.
+///
+/// From its first poll until it is elected, the process has a place in the queue. Keep polling it, or drop it: others wait behind it.
+#[must_use = "a process is only elected while it is asked for"]
 pub struct Campaign {
     handle: Handle,
     name: Bytes,
@@ -220,14 +233,24 @@ pub struct Campaign {
     attempt: Mutex<Option<Pin<Box<dyn Future<Output = Elected> + Send>>>>,
     /// The fault is returned only once, so that a loop that ignores errors ends, too.
     has_halted: bool,
+    keeps: KeepAlive,
 }
 
 impl Campaign {
-    /// Waits until this process is elected. Returns `None` when the node has stopped.
+    pub(crate) fn keeping(self, keeps: KeepAlive) -> Campaign {
+        Campaign { keeps, ..self }
+    }
+
+    /// Waits until this process is elected. Returns the lock that makes it the leader, until that is lost or dropped, or `None` if
+    /// the node has stopped.
     ///
     /// It repeats what fails for a temporary reason, such as an outage, and logs a warning. It returns other errors, and
-    /// [`Refusal::OutOfMemory`] if even the reserve for locks stays full. If the node has halted, it returns
-    /// [`Refusal::Halted`] once, and then ends.
+    /// [`Refusal::OutOfMemory`](diskeyval_proto::Refusal::OutOfMemory) if even the reserve for locks stays full. If the node has halted, it returns
+    /// [`Refusal::Halted`](diskeyval_proto::Refusal::Halted) once, and then ends.
+    ///
+    /// # Cancellation
+    /// Dropping the future keeps the place in the queue, so this can be a branch of `select!` in a loop. Dropping the campaign gives
+    /// it up.
     pub async fn next(&mut self) -> Option<Result<Lock, Error>> {
         poll_fn(|context| self.poll_next(context)).await
     }
@@ -242,7 +265,17 @@ impl Campaign {
         let elected = ready!(attempt.get_or_insert_with(begin).as_mut().poll(context));
         *attempt = None;
         self.has_halted = matches!(elected, Some(Err(Error::Refused(Refusal::Halted(_)))));
-        Poll::Ready(elected)
+        // A campaign keeps its node running, but a lock does so only for a client.
+        let keeps = self.keeps.clone().filter(|_| self.handle.is_client());
+        Poll::Ready(elected).map_ok(|lock| lock.keeping(keeps))
+    }
+}
+
+impl Stream for Campaign {
+    type Item = Result<Lock, Error>;
+
+    fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        Campaign::poll_next(self.get_mut(), context)
     }
 }
 

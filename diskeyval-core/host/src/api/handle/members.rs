@@ -81,7 +81,7 @@ impl Handle {
         let end = handle.deadline();
         if self.is_client() {
             // This read needs a quorum, but no permission.
-            handle.ask(Request::LookUp(Vec::new(), Read::Lease), answered!(LookedUp)).await?;
+            handle.ask(Request::LookUp(Vec::new(), Vec::new(), Read::Lease), answered!(LookedUp)).await?;
         } else {
             // Any key serves; the value is not needed.
             handle.get_with(Bytes::new(), Read::Lease).await?;

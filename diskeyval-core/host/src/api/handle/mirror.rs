@@ -1,8 +1,9 @@
 //! A local copy of the keys with a prefix.
 //!
-//! 1. No thread or task belongs to a mirror: the driver applies each answer of its watch, and sends the next request. An answer has
-//!    whole revisions, and readers see all of it or nothing.
-//! 2. A reader deserializes a value when it first needs it. So the driver runs no deserializer of the program.
+//! 1. No thread or task belongs to a mirror: the driver applies each answer of its watch, and sends the next
+//!    request. An answer has whole revisions, and readers see all of it or nothing.
+//! 2. A reader deserializes a value when it first needs it. So the driver runs no deserializer of the
+//!    program.
 
 mod freshness;
 mod view;
@@ -12,13 +13,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Mutant, is};
+use diskeyval_proto::internal::{Mutant, is, mutate};
 use diskeyval_proto::{Answer, Error, IntoBytes, KeyRange, Read, Request, Watched};
 use event_listener::Event;
 use serde::de::DeserializeOwned;
 
 use super::pending::mismatched_answer;
-use super::{Handle, Promise, answered, lock};
+use super::{Handle, KeepAlive, Promise, answered, lock};
 use crate::api::typed::{Decoder, Encoding};
 use crate::driver::inbox::InboxMessage;
 use crate::driver::node_state::StopReason;
@@ -32,11 +33,24 @@ const WATCH_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time limit of the read of the latest revision.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A local copy of the keys with a prefix, which follows the store by itself. Clones share the copy.
-pub struct Mirror<T> {
+/// A local copy of the keys with a prefix, which follows the store by itself
+/// ([`Typed::mirror`](crate::store::Typed::mirror), [`Store::mirror`](crate::store::Store::mirror)). This is
+/// the way to read configuration and flags.
+///
+/// The copy is always of one revision: it never has a part of a batch. Any thread can read it without
+/// waiting, also during an outage; [`age`](Mirror::age) says how stale it can be. A write of this process may
+/// not be in it yet when the write returns.
+///
+/// Clones share the copy. A mirror keeps its client running, but not its node. After a
+/// [gap](crate::WatchEvent::Gap), the node or client copies all its keys again, and does nothing else
+/// meanwhile: mirror thousands of keys, not millions.
+#[doc(alias = "cache")]
+pub struct Mirror<T = Bytes> {
     shared: Arc<Shared<T>>,
     /// The number of changes up to the one that this clone has reported last.
     reported: u64,
+    /// This is not in `shared`, which the driver may drop last.
+    keeps: KeepAlive,
 }
 
 struct Shared<T> {
@@ -80,7 +94,7 @@ impl Handle {
         let state = Mutex::new(State { view, changes: 0, end: None, freshness });
         let shared = Arc::new(Shared { handle: self.clone(), range, state, changed: Event::new() });
         self.shared.inbox.push(shared.next_watch());
-        Ok(Mirror { shared, reported: 0 })
+        Ok(Mirror { shared, reported: 0, keeps: None })
     }
 }
 
@@ -129,17 +143,22 @@ impl<T: Send + Sync + 'static> Shared<T> {
             });
         });
         let no_keys = KeyRange::between(self.range.start().clone(), self.range.start().clone());
-        let read = if is(Mutant::MirrorIsFreshAtOnce) { Read::Local } else { Read::Linearizable };
+        let read = Read::Linearizable;
+        mutate!(read, MirrorIsFreshAtOnce => Read::Local);
         self.handle.shared.inbox.ask(Request::ViewOf { range: no_keys, read }, READ_TIMEOUT, reply);
     }
 
     /// Builds the next view without holding the mutex, so that readers never wait for that.
-    fn apply(&self, watched: Watched) {
+    fn apply(&self, mut watched: Watched) {
         let mut next = lock(&self.state).view.clone();
         let is_changed = !matches!(&watched, Watched::Updates { updates, .. } if updates.is_empty());
+        if let Watched::Gap { view } = &watched
+            && is(Mutant::MirrorIgnoresGap)
+        {
+            watched = Watched::Updates { updates: Vec::new(), position: view.position() };
+        }
         match watched {
             Watched::Updates { updates, position } => next.apply(updates, position),
-            Watched::Gap { view } if is(Mutant::MirrorIgnoresGap) => next.apply(Vec::new(), view.position()),
             Watched::Gap { view } => next.reload(&view, &self.range),
         }
         let mut state = lock(&self.state);
@@ -154,12 +173,36 @@ impl<T: Send + Sync + 'static> Shared<T> {
 }
 
 impl<T> Mirror<T> {
-    /// Returns all keys at one revision. Does not wait, and copies nothing.
+    pub(crate) fn keeping(self, keeps: KeepAlive) -> Mirror<T> {
+        Mirror { keeps, ..self }
+    }
+
+    /// Returns the value of a key, with its prefix, or `None` if there is no such key. Does not wait. To read
+    /// several keys of one revision, use [`view`](Mirror::view).
+    ///
+    /// # Errors
+    /// [`Refusal::Codec`](diskeyval_proto::Refusal::Codec) if the value is not a `T`.
+    pub fn get(&self, key: impl AsRef<[u8]>) -> Result<Option<T>, Error>
+    where
+        T: Clone,
+    {
+        Ok(self.view().get(key)?.cloned())
+    }
+
+    /// Returns all keys at one revision. Does not wait, and copies no data.
+    #[doc(alias = "snapshot")]
     pub fn view(&self) -> MirrorView<T> {
         lock(&self.shared.state).view.clone()
     }
 
-    /// Returns how stale the copy is at most: it has every write that was acknowledged longer ago. Does not wait.
+    /// Returns how stale the copy is at most: it has every write that was acknowledged longer ago. Does not
+    /// wait.
+    ///
+    /// Updates arrive at once, but the mirror makes sure of that only about once a second. So the age is up
+    /// to 3 s in a healthy cluster. It grows while there is no contact with a majority, and after the node
+    /// has stopped.
+    #[doc(alias = "fresh")]
+    #[doc(alias = "staleness")]
     pub fn age(&self) -> Duration {
         let State { view, freshness, .. } = &mut *lock(&self.shared.state);
         let as_of =
@@ -167,7 +210,15 @@ impl<T> Mirror<T> {
         self.shared.handle.now().since(as_of)
     }
 
-    /// Waits until the keys have changed since the last call, and returns them.
+    /// Waits until the keys have changed since this clone has last returned them here, or since the mirror
+    /// was created. Returns the latest keys, so a slow reader skips revisions.
+    ///
+    /// # Errors
+    /// The mirror follows the store no longer, for example because its node has stopped. An outage is no
+    /// error.
+    ///
+    /// # Cancellation
+    /// Dropping the future loses no change.
     pub async fn changed(&mut self) -> Result<MirrorView<T>, Error> {
         if self.shared.handle.is_forked() {
             return Err(StopReason::FORKED.refusal().into());
@@ -190,7 +241,7 @@ impl<T> Mirror<T> {
 
 impl<T> Clone for Mirror<T> {
     fn clone(&self) -> Self {
-        Mirror { shared: self.shared.clone(), reported: self.reported }
+        Mirror { shared: self.shared.clone(), reported: self.reported, keeps: self.keeps.clone() }
     }
 }
 

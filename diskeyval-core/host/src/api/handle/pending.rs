@@ -1,4 +1,9 @@
-//! The answer to a request that was sent.
+//! The answer to a request that was sent: a channel for one value, from a [`Promise`] to a [`Pending`].
+//!
+//! 1. The caller always gets an answer: from the driver, from the watchdog if the driver is blocked, or from
+//!    the drop of the promise.
+//! 2. The engine learns of a write whose caller no longer waits, so that it cannot take effect after a later
+//!    write of that caller.
 
 #[cfg(feature = "inspect")]
 pub(super) mod simulated;
@@ -21,11 +26,12 @@ use crate::fork::ForkGuard;
 use crate::log;
 use crate::sync::lock;
 
-/// Extracts the result of a request from an answer; `None` if the two do not match, which only a bug can cause.
+/// Extracts the result of a request from an answer; `None` if the two do not match, which only a bug can
+/// cause.
 pub type ReadAnswer<T> = fn(Answer) -> Option<Result<T, Error>>;
 
-/// A task that awaits one immediate answer after the other yields after so many. Otherwise a loop that waits for a change by local
-/// reads would starve the driver, if both have the same thread.
+/// A task that awaits one immediate answer after the other yields after so many. Otherwise a loop that waits
+/// for a change by local reads would starve the driver, if both have the same thread.
 const YIELD_EVERY: u8 = 64;
 
 thread_local! {
@@ -35,13 +41,15 @@ thread_local! {
 
 /// The pending answer to a request that was sent. It always arrives, and is returned once.
 ///
-/// Dropping this does not withdraw the request. A write then counts as unknown: the next acknowledged one settles it.
+/// Dropping this does not withdraw the request. A write then counts as unknown: the next acknowledged one
+/// settles it.
 #[must_use = "the request was sent; dropping this only means not to learn its result"]
 pub struct Pending<T> {
-    slot: Receiver,
+    receiver: Receiver,
     read: ReadAnswer<T>,
     /// The answer was there at once, and has not been awaited yet.
     is_immediate: bool,
+    /// Whether the request changes something, so that its outcome is unknown if no answer comes.
     pub(super) has_effect: bool,
     process: ForkGuard,
 }
@@ -56,7 +64,7 @@ impl<T> Pending<T> {
     #[inline]
     fn of(slot: Arc<Slot>, read: ReadAnswer<T>) -> Pending<T> {
         Pending {
-            slot: Receiver(Some(slot)),
+            receiver: Receiver(Some(slot)),
             read,
             is_immediate: false,
             has_effect: true,
@@ -66,23 +74,28 @@ impl<T> Pending<T> {
 
     /// Returns the answer if it has arrived and was not returned before. Does not wait.
     pub fn try_take(&mut self) -> Option<Result<T, Error>> {
-        let answer = self.take_in_child().or_else(|| self.slot.take())?;
+        let answer = self.take_in_child().or_else(|| self.receiver.take())?;
         Some(self.decode(answer))
     }
 
     /// Polls for the answer. After the answer was returned, this stays pending.
     pub fn poll_answer(&mut self, context: &mut Context<'_>) -> Poll<Result<T, Error>> {
-        let answer = self.take_in_child().map_or_else(|| self.slot.poll(context), Poll::Ready);
+        let answer = match self.take_in_child() {
+            Some(error) => Poll::Ready(error),
+            None => self.receiver.poll(context),
+        };
         answer.map(|answer| self.decode(answer))
     }
 
     /// Returns an error once if this process is a forked child: only the parent gets the answer.
     #[inline]
     fn take_in_child(&mut self) -> Option<Result<Answer, Error>> {
-        self.slot
-            .0
-            .take_if(|_| self.process.has_forked())
-            .map(|_| Err(ended_by(&StopReason::FORKED, self.has_effect)))
+        if !self.process.has_forked() {
+            return None;
+        }
+        // The slot is not locked: a thread of the parent may have held its mutex at the fork.
+        self.receiver.0.take()?;
+        Some(Err(ended_by(&StopReason::FORKED, self.has_effect)))
     }
 
     /// Checks that the answer was not returned before: a caller would wait for it forever.
@@ -90,7 +103,7 @@ impl<T> Pending<T> {
     /// # Panics
     /// If the answer was returned before.
     pub fn check_not_taken(&self) {
-        assert!(self.slot.0.is_some(), "the answer to this request was given out already");
+        assert!(self.receiver.0.is_some(), "the answer to this request was given out already");
     }
 
     fn decode(&self, answer: Result<Answer, Error>) -> Result<T, Error> {
@@ -109,14 +122,20 @@ fn ended_by(end: &StopReason, may_have_effect: bool) -> Error {
     if may_have_effect { Error::Unknown(end.doubt()) } else { end.refusal().into() }
 }
 
+/// Counts an immediate answer, and returns `true` for one in [`YIELD_EVERY`].
+fn is_time_to_yield() -> bool {
+    let count = (IMMEDIATE.get() + 1) % YIELD_EVERY;
+    IMMEDIATE.set(count);
+    count == 0
+}
+
 impl<T> Future for Pending<T> {
     type Output = Result<T, Error>;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         self.check_not_taken();
-        if mem::take(&mut self.is_immediate)
-            && IMMEDIATE.replace((IMMEDIATE.get() + 1) % YIELD_EVERY) == YIELD_EVERY - 1
-        {
+        if mem::take(&mut self.is_immediate) && is_time_to_yield() {
+            // The answer is there, so nothing else would wake this task.
             context.waker().wake_by_ref();
             return Poll::Pending;
         }
@@ -130,8 +149,8 @@ impl<T> fmt::Debug for Pending<T> {
     }
 }
 
-/// The sending end of a [`Pending`]: it gives one answer. If it is dropped before that (with its driver), the answer is
-/// an error.
+/// The sending end of a [`Pending`]: it gives one answer. If it is dropped before that (with its driver), the
+/// answer is an error.
 pub struct Promise {
     slot: Option<Arc<Slot>>,
     /// Whether the request may have had an effect by now.
@@ -145,12 +164,13 @@ pub struct Promise {
 impl Promise {
     /// Creates both ends.
     pub fn new<T>(read: ReadAnswer<T>) -> (Promise, Pending<T>) {
-        let slot = Arc::new(Slot(Mutex::new(State::Open(None, None))));
+        let slot = Arc::new(Slot(Mutex::new(State::Open { waker: None, on_drop: None })));
         let pending = Pending::of(slot.clone(), read);
         (Promise::of(Some(slot)), pending)
     }
 
-    /// Creates a promise that passes its answer to a function, on the thread that gives the answer. The function must not block.
+    /// Creates a promise that passes its answer to a function, on the thread that gives the answer. The
+    /// function must not block.
     pub(super) fn with_callback(function: impl FnOnce(Result<Answer, Error>) + Send + 'static) -> Promise {
         let slot = Arc::new(Slot(Mutex::new(State::Callback(Box::new(function)))));
         Promise::of(Some(slot))
@@ -172,7 +192,7 @@ impl Promise {
     }
 
     /// Sends the answer.
-    pub fn keep(mut self, answer: Result<Answer, Error>) {
+    pub fn answer(mut self, answer: Result<Answer, Error>) {
         if let Some(slot) = self.slot.take() {
             slot.settle(answer);
         }
@@ -189,14 +209,15 @@ impl Requester for Promise {
     }
 
     fn refuse(self, why: Refusal) {
-        self.keep(Err(why.into()));
+        self.answer(Err(why.into()));
     }
 
     fn report_drop(&mut self, ticket: Ticket, to: &DroppedWrites) -> bool {
         let Some(slot) = &self.slot else { return false };
         match &mut *slot.lock() {
-            State::Open(_, report) => *report = Some((ticket, to.clone())),
-            // Only the watchdog answers before the engine has the request.
+            State::Open { on_drop, .. } => *on_drop = Some(DropReport { ticket, to: to.clone() }),
+            // The caller is gone already: it has dropped its end, or the watchdog has answered before the
+            // engine got the request.
             State::Dropped | State::Settled(_) | State::Taken => return true,
             State::Callback(_) => {}
         }
@@ -234,19 +255,25 @@ impl WeakPromise {
 
     /// Returns `true` if a caller waits for the answer.
     pub(super) fn is_open(&self) -> bool {
-        self.0.upgrade().is_some_and(|slot| matches!(*slot.lock(), State::Open(..)))
+        self.0.upgrade().is_some_and(|slot| matches!(*slot.lock(), State::Open { .. }))
     }
 
-    /// Answers with an error, unless there is an answer. A write then counts as dropped, so the next acknowledged one settles it.
+    /// Answers with an error, unless there is an answer. A write then counts as dropped, so the next
+    /// acknowledged one settles it.
     pub(super) fn give_up(&self, error: Error) {
         let Some(slot) = self.0.upgrade() else { return };
         let mut state = slot.lock();
-        let State::Open(waker, report) = &mut *state else { return };
+        let State::Open { waker, on_drop } = &mut *state else { return };
         let waker = waker.take();
-        report.take().into_iter().for_each(|(ticket, dropped)| dropped.push(ticket));
+        // The report must be queued before the caller can see the error, and send its next write.
+        if let Some(report) = on_drop.take() {
+            report.send();
+        }
         *state = State::Settled(Err(error));
         drop(state);
-        waker.into_iter().for_each(wake_task);
+        if let Some(waker) = waker {
+            wake_task(waker);
+        }
     }
 }
 
@@ -254,13 +281,32 @@ impl WeakPromise {
 struct Slot(Mutex<State>);
 
 enum State {
-    /// A write that the engine has also says where to report that it is dropped.
-    Open(Option<Waker>, Option<(Ticket, DroppedWrites)>),
-    /// There is no [`Pending`].
+    /// The caller waits for the answer.
+    Open {
+        waker: Option<Waker>,
+        /// This is set once the engine has the request, if that is a write.
+        on_drop: Option<DropReport>,
+    },
+    /// A function waits for the answer, and there is no [`Pending`].
     Callback(Box<dyn FnOnce(Result<Answer, Error>) + Send>),
+    /// The answer has arrived.
     Settled(Result<Answer, Error>),
+    /// The caller has got the answer.
     Taken,
+    /// The caller has dropped its [`Pending`].
     Dropped,
+}
+
+/// Tells the engine that nobody waits for a write any more.
+struct DropReport {
+    ticket: Ticket,
+    to: DroppedWrites,
+}
+
+impl DropReport {
+    fn send(self) {
+        self.to.push(self.ticket);
+    }
 }
 
 /// The receiving end of a slot, until it has taken the answer.
@@ -277,7 +323,8 @@ impl Receiver {
 
     fn take_or_register(&mut self, waker: Option<&Waker>) -> Option<Result<Answer, Error>> {
         let mut state = self.0.as_ref()?.lock();
-        if let State::Open(registered, _) = &mut *state {
+        if let State::Open { waker: registered, .. } = &mut *state {
+            // A look without a waker must not unregister the task that waits.
             if waker.is_some() {
                 *registered = waker.cloned();
             }
@@ -294,8 +341,8 @@ impl Drop for Receiver {
     fn drop(&mut self) {
         let Some(slot) = &self.0 else { return };
         let former = mem::replace(&mut *slot.lock(), State::Dropped);
-        if let State::Open(_, Some((ticket, dropped))) = former {
-            dropped.push(ticket);
+        if let State::Open { on_drop: Some(report), .. } = former {
+            report.send();
         }
     }
 }
@@ -304,13 +351,16 @@ impl Slot {
     fn settle(&self, answer: Result<Answer, Error>) {
         let mut state = self.lock();
         match mem::replace(&mut *state, State::Taken) {
-            State::Open(waker, _) => {
+            State::Open { waker, .. } => {
                 *state = State::Settled(answer);
                 // Wake after the unlock, so that the woken thread does not block on the mutex.
                 drop(state);
-                waker.into_iter().for_each(wake_task);
+                if let Some(waker) = waker {
+                    wake_task(waker);
+                }
             }
             State::Callback(function) => {
+                // The function may send further requests, so it runs without the lock.
                 drop(state);
                 function(answer);
             }
@@ -344,7 +394,7 @@ mod tests {
         let (promise, mut pending) = pair();
         assert!(polled(&mut pending).is_pending());
         assert_eq!(pending.try_take(), None);
-        promise.keep(Ok(Answer::Snapshot(Ok(7))));
+        promise.answer(Ok(Answer::Snapshot(Ok(7))));
         assert_eq!(polled(&mut pending), Poll::Ready(Ok(7)));
         assert_eq!(pending.try_take(), None);
         let mut context = Context::from_waker(Waker::noop());
@@ -363,7 +413,7 @@ mod tests {
     #[should_panic(expected = "given out already")]
     fn awaiting_an_answer_twice_panics() {
         let (promise, mut pending) = pair();
-        promise.keep(Ok(Answer::Snapshot(Ok(7))));
+        promise.answer(Ok(Answer::Snapshot(Ok(7))));
         assert_eq!(pending.try_take(), Some(Ok(7)));
         let _ = polled(pending);
     }
@@ -390,7 +440,7 @@ mod tests {
         drop(pending);
         let (mut promise, pending) = pair();
         assert!(!promise.report_drop(Ticket(3), &dropped));
-        promise.keep(Ok(Answer::Snapshot(Ok(7))));
+        promise.answer(Ok(Answer::Snapshot(Ok(7))));
         drop(pending);
         assert_eq!((dropped.take(), dropped.take()), (vec![Ticket(2)], vec![]));
     }
@@ -399,6 +449,6 @@ mod tests {
     fn nobody_has_to_wait_for_an_answer() {
         let (promise, pending) = pair();
         drop(pending);
-        promise.keep(Ok(Answer::Snapshot(Ok(7))));
+        promise.answer(Ok(Answer::Snapshot(Ok(7))));
     }
 }

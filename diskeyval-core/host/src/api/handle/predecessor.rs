@@ -5,10 +5,11 @@
 //! 2. So the search begins at the key of the process, and goes down through ranges with few keys, which it finds by counting. A scan with a
 //!    limit would make the node of a client keep its state for the next page.
 //! 3. No key can enter ahead of that key. So a range without a predecessor is never read again.
+//! 4. So the order of reads does not matter either. At first, a client reads and counts together, and finds a free lock in one trip.
 
 use bytes::Bytes;
 use diskeyval_proto::internal::{KeyRangeExt, Mutant, ViewExt, is};
-use diskeyval_proto::{Error, KeyRange, Position, Read, Request, Scan};
+use diskeyval_proto::{Error, KeyRange, Position, Read, Request, Scan, View};
 
 use super::{Handle, answered};
 use crate::api::lock_queue::LockPlace;
@@ -25,6 +26,8 @@ pub(super) struct Search<'p> {
     remaining: KeyRange,
     /// The lease id at which the upper part of `remaining` begins, which is read next.
     from: u64,
+    /// The search has read before.
+    has_begun: bool,
 }
 
 /// A key that is ahead of this process in the queue.
@@ -43,6 +46,7 @@ impl Search<'_> {
             revision,
             remaining: place.queue().clone(),
             from: place.lease().0.saturating_sub(SMALL_RANGE),
+            has_begun: false,
         }
     }
 
@@ -51,14 +55,26 @@ impl Search<'_> {
         let mut max_keys = SMALL_RANGE;
         loop {
             let (lower, upper) = self.split_at(self.from);
-            if let Some(found) = self.read(handle, upper).await? {
-                return Ok((!is(Mutant::QueueIsIgnored)).then_some(found));
+            let view =
+                handle.ask(Request::ViewOf { range: upper.clone(), read: Read::Local }, answered!(Viewed));
+            let counts_ahead = !self.has_begun && handle.is_client() && self.from > 0;
+            let counted = if counts_ahead { Some(count(handle, lower.clone()).await?) } else { None };
+            self.has_begun = true;
+            if let Some(found) = self.nearest_in(&view.await?, &upper) {
+                if is(Mutant::QueueIsIgnored) {
+                    return Ok(None);
+                }
+                return Ok(Some(found));
             }
             if self.from == 0 {
                 return Ok(None);
             }
             self.remaining = lower;
-            self.from = match count(handle, self.remaining.clone()).await? {
+            let keys = match counted {
+                Some(keys) => keys,
+                None => count(handle, self.remaining.clone()).await?,
+            };
+            self.from = match keys {
                 0 => return Ok(None),
                 keys if keys <= max_keys => 0,
                 _ => self.next_part(handle, max_keys).await?,
@@ -95,16 +111,14 @@ impl Search<'_> {
     }
 
     /// Returns the nearest predecessor in the upper part of the remaining range, and cuts off the keys above all predecessors.
-    async fn read(&mut self, handle: &Handle, range: KeyRange) -> Result<Option<Predecessor>, Error> {
-        let request = Request::ViewOf { range: range.clone(), read: Read::Local };
-        let view = handle.ask(request, answered!(Viewed)).await?;
-        let before = || view.pairs(&range).filter(|(_, found)| found.revision < self.revision);
-        let Some((key, nearest)) = before().max_by_key(|(_, found)| found.revision) else { return Ok(None) };
+    fn nearest_in(&mut self, view: &View, range: &KeyRange) -> Option<Predecessor> {
+        let before = || view.pairs(range).filter(|(_, found)| found.revision < self.revision);
+        let (key, nearest) = before().max_by_key(|(_, found)| found.revision)?;
         let last = before().next_back().map_or(key, |(last, _)| last).to_bytes();
         self.remaining = KeyRange::between(self.remaining.start().clone(), [&last[..], &[0]].concat());
         // A copy, since the key shares its memory with the value.
         let key = Bytes::copy_from_slice(&key.to_bytes());
-        Ok(Some(Predecessor { key, revision: nearest.revision, seen: view.position() }))
+        Some(Predecessor { key, revision: nearest.revision, seen: view.position() })
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod locks;
 mod many;
+mod ranges;
 mod registrations;
 mod updates;
 
@@ -209,7 +210,7 @@ impl World {
                     Answer::Watched(Ok(Watched::Updates { updates, .. })) => updates.len(),
                     _ => 0,
                 };
-                promise.keep(Ok(answer));
+                promise.answer(Ok(answer));
             }
             _ => {}
         }

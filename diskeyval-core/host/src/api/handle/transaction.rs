@@ -1,22 +1,27 @@
 //! Optimistic transactions and updates: read, call a function of the program, and commit unless the keys have changed.
 //!
 //! 1. The function sees one state of the store, with its own changes on top. It never waits, so it is the same in both adapters.
-//! 2. Its changes are one batch, which expects the revisions of all keys that it has read. After a conflict, the function runs again.
+//! 2. Its changes are one batch, which expects the revisions of all keys that it has read, and the numbers of keys in the ranges
+//!    (`ranges.rs`). After a conflict, the function runs again.
 //! 3. The first read is linearizable, so every state has the writes that were acknowledged before the call.
 //! 4. A transaction may start from the commit of the one before it in this process, while that is still on its way (`queues.rs`).
 //!    Only its own commit can confirm such a state. After any other result, it waits for the end of the chain, and runs again.
 
+mod blind;
+mod footprint;
 mod pauses;
 mod queues;
+mod ranges;
+mod reader;
 mod state;
 mod trips;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Access, Change, Mutant, contended, is, whole};
-use diskeyval_proto::{Command, Error, Expect, Expiry, IntoBytes, Op, OpResult, Refusal, Versioned};
+use diskeyval_proto::internal::{Access, BatchResultExt, Change, Mutant, contended, is, whole};
+use diskeyval_proto::{Command, Error, Expiry, IntoBytes, OpResult, Refusal, Scan, Versioned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -24,25 +29,27 @@ use super::Handle;
 use super::keys::with_lease;
 use crate::api::results::{Commit, Swap};
 use crate::api::typed::Encoding;
+pub(crate) use blind::key_in_the_way;
+use footprint::Footprint;
 pub(super) use queues::TransactionQueues;
 use queues::{Failure, Places, Turn};
-use state::{Reader, State};
-
-type Accesses = BTreeMap<Bytes, Access>;
+use reader::{Missing, Reader};
+use state::State;
 
 /// The keys as the function of a transaction sees them: one state of the store, with its own changes on top.
 ///
-/// Nothing is written before the function has returned `Ok`. A transaction that changes a key can use 1024 keys.
+/// Nothing is written before the function has returned `Ok`. A transaction that changes a key can have 1024 operations: one for
+/// each key that it uses, for each range and for each append.
 #[doc(alias = "txn")]
 pub struct Transaction {
     state: State,
-    accesses: Accesses,
-    /// The keys that were read, and are not in `state` yet.
-    missing: Vec<Bytes>,
+    footprint: Footprint,
+    /// What was read, and is not in `state` yet.
+    missing: Missing,
     /// Why the changes cannot be committed.
     mistake: Option<Refusal>,
-    /// The expiry of a plain `set`.
-    expiry: Expiry,
+    /// The expiry of the handle, if it has one.
+    expiry: Option<Expiry>,
 }
 
 impl Transaction {
@@ -61,17 +68,18 @@ impl Transaction {
     /// ```
     pub fn get(&mut self, key: impl IntoBytes) -> Result<Option<Bytes>, Error> {
         let key = key.into_bytes();
-        let is_changed = self.accesses.get(&key).is_some_and(|access| access.change.is_some());
+        let is_changed = self.footprint.accesses.get(&key).is_some_and(|access| access.change.is_some());
         if !is_changed && !self.state.has(&key) {
-            self.missing.push(key);
+            self.missing.keys.push(key);
             return Err(Refusal::NotFetched.into());
         }
-        Ok(self.accesses.entry(key.clone()).or_default().get(|| self.state.get(&key)))
+        self.settle_sum(&key)?;
+        Ok(self.footprint.accesses.entry(key.clone()).or_default().get(|| self.state.get(&key)))
     }
 
     /// Sets the value of a key. The key then never expires, unless the handle was made by `with_expiry`.
     pub fn set(&mut self, key: impl IntoBytes, value: impl IntoBytes) {
-        self.set_with(key, value, self.expiry);
+        self.set_with(key, value, self.expiry.unwrap_or_default());
     }
 
     /// Sets the value of a key, and lets the key expire. With [`Expiry::Keep`], it expires when it would have.
@@ -83,29 +91,39 @@ impl Transaction {
                 None => self.mistake = Some(Refusal::BadTtl { given: *ttl }),
             }
         }
-        self.accesses.entry(key.into_bytes()).or_default().set(value.into_bytes(), expiry);
+        self.overwrite(key.into_bytes()).set(value.into_bytes(), expiry);
     }
 
     /// Removes a key, if it exists.
     pub fn delete(&mut self, key: impl IntoBytes) {
-        self.accesses.entry(key.into_bytes()).or_default().change = Some(Change::Deleted);
+        self.overwrite(key.into_bytes()).change = Some(Change::Deleted);
+    }
+
+    /// Returns the access for a change that replaces the value of a key, and with it earlier additions.
+    fn overwrite(&mut self, key: Bytes) -> &mut Access {
+        self.footprint.sums.remove(&key);
+        self.footprint.accesses.entry(key).or_default()
+    }
+
+    /// Returns an error for the function. Nothing is written even if the function ignores it.
+    fn fail(&mut self, refusal: Refusal) -> Error {
+        self.mistake = Some(refusal.clone());
+        refusal.into()
     }
 
     /// Lets the transaction commit only while the key of a lock has this revision.
     pub(super) fn check_lock(&mut self, key: &Bytes, revision: u64) -> Result<(), Error> {
         self.get(key.clone())?;
-        if self.accesses.get(key).is_some_and(|access| access.read == Some(Some(revision))) {
+        if self.footprint.accesses.get(key).is_some_and(|access| access.read == Some(Some(revision))) {
             return Ok(());
         }
-        // Nothing is written even if the function ignores the error.
-        self.mistake = Some(Refusal::LeaseEnded);
-        Err(Refusal::LeaseEnded.into())
+        Err(self.fail(Refusal::LeaseEnded))
     }
 }
 
 impl fmt::Debug for Transaction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Transaction").field("keys", &self.accesses.len()).finish_non_exhaustive()
+        f.debug_struct("Transaction").field("keys", &self.footprint.accesses.len()).finish_non_exhaustive()
     }
 }
 
@@ -123,12 +141,28 @@ impl Encoding {
         let found = transaction.get(key.clone())?;
         found.map(|value| self.decoder()(&key, &Versioned { value, revision: 0 })).transpose()
     }
+
+    /// Reads a range with values of a Rust type in a transaction.
+    ///
+    /// # Errors
+    /// As [`Transaction::range`] and [`decode`](Encoding::decode).
+    pub fn range_in<T: DeserializeOwned>(
+        self,
+        transaction: &mut Transaction,
+        scan: impl Into<Scan>,
+    ) -> Result<Vec<(Bytes, T)>, Error> {
+        let decode = |(key, value): (Bytes, Bytes)| {
+            let value = self.decoder()(&key, &Versioned { value, revision: 0 })?;
+            Ok((key, value))
+        };
+        transaction.range(scan)?.into_iter().map(decode).collect()
+    }
 }
 
 /// How one call of the function has ended.
 enum Attempt<T> {
-    Fetch(State, Vec<Bytes>),
-    Commit(T, State, Accesses),
+    Fetch(State, Missing),
+    Commit(T, State, Footprint),
     /// It has changed nothing.
     Done(T),
     /// It has seen a state that may never exist, and no commit can confirm that state.
@@ -144,6 +178,15 @@ impl Handle {
     ) -> Result<T, E> {
         let (value, _) = self.run(Reader::new(self, None), body).await?;
         Ok(value)
+    }
+
+    /// As [`transaction`](Handle::transaction), and also returns the commit, if the transaction has changed anything.
+    pub async fn transaction_with_commit<T, E: From<Error>>(
+        &self,
+        body: impl FnMut(&mut Transaction) -> Result<T, E>,
+    ) -> Result<(T, Option<Commit>), E> {
+        let (value, revision) = self.run(Reader::new(self, None), body).await?;
+        Ok((value, (revision != 0).then_some(Commit { revision })))
     }
 
     /// Replaces the value of a key, unless `change` refuses. It returns the new value, and a result for the caller.
@@ -225,7 +268,7 @@ impl Handle {
         let mut trips = trips::Trips::default();
         let mut state = reader.read(self, BTreeSet::new, end).await?;
         loop {
-            let attempt = attempt(state, self.expiry.unwrap_or(Expiry::Never), &mut body)?;
+            let attempt = attempt(state, self.expiry, &mut body)?;
             match attempt {
                 Attempt::Done(value) => return Ok((value, 0)),
                 Attempt::Fetch(known, missing) => {
@@ -237,19 +280,21 @@ impl Handle {
                 }
                 Attempt::Repeat => {}
                 #[cfg(feature = "inspect")]
-                Attempt::Commit(_, same, accesses)
-                    if let Some((key, _)) = accesses.iter().find(|(_, access)| access.read.is_some())
+                Attempt::Commit(_, same, footprint)
+                    if let Some(key) = footprint.first_read()
                         && self.draw_conflict(key, !self.is_explicit)? =>
                 {
                     state = same;
                     continue;
                 }
-                Attempt::Commit(value, state, accesses) => {
-                    let (updated, has_turn) = (queues::updated(&accesses), places.is_some());
-                    let places = places.get_or_insert_with(|| Places::enter(self, &updated, &state));
+                Attempt::Commit(value, state, footprint) => {
+                    let updated = queues::updated(&footprint);
+                    let has_turn = places.is_some();
+                    let places =
+                        places.get_or_insert_with(|| Places::enter(self, &updated, &state, &footprint));
                     if has_turn || places.may_commit_at_once() {
                         let began = self.now();
-                        let failure = match self.until(end).commit(state, accesses, places).await {
+                        let failure = match self.until(end).commit(state, footprint, places).await {
                             Ok(Ok(revision)) => {
                                 places.committed(&updated, revision, began, conflicts > 0);
                                 return Ok((value, revision));
@@ -284,16 +329,19 @@ impl Handle {
     async fn commit(
         &self,
         state: State,
-        mut accesses: Accesses,
+        mut footprint: Footprint,
         places: &mut Places<'_>,
     ) -> Result<Result<u64, Failure>, Error> {
         if is(Mutant::UpdateOverwrites) {
-            accesses.retain(|_, access| access.change.is_some());
-            accesses.values_mut().for_each(|access| access.read = None);
+            footprint.accesses.retain(|_, access| access.change.is_some());
+            footprint.accesses.values_mut().for_each(|access| access.read = None);
         }
-        let (swap, after, end) = (as_swap(&accesses), state.after(&accesses), self.deadline());
-        let operations: Vec<Op> =
-            accesses.into_iter().map(|(key, access)| access.into_operation(key)).collect();
+        let end = self.deadline();
+        let swap = footprint.as_swap();
+        let after = state.after(&footprint);
+        let blind = footprint.blind_operations(self.expiry);
+        let operations = footprint.into_operations(&blind)?;
+        let first_blind = operations.len() - blind.len();
         let written = places.send(operations.into(), after, |batch| self.batch(batch)).await;
         let result = match (written, swap) {
             // Before all members are upgraded to batches, no key expires.
@@ -308,35 +356,36 @@ impl Handle {
             }
             (written, _) => with_lease(written)?,
         };
-        match result.results.iter().find(|result| !result.is_applied() && **result != OpResult::Skipped) {
-            None => Ok(Ok(result.revision)),
-            Some(OpResult::Mismatch { actual }) => Ok(Err(Failure::Conflict(*actual))),
-            Some(_) => Ok(Err(Failure::Conflict(None))),
+        places.give_way(result.advised_pause());
+        let has_failed = |result: &OpResult| !result.is_applied() && *result != OpResult::Skipped;
+        let Some(place) = result.results.iter().position(has_failed) else { return Ok(Ok(result.revision)) };
+        let blind_op = place.checked_sub(first_blind).and_then(|nth| blind.get(nth));
+        match (blind_op, result.results[place]) {
+            (Some(op), failed) => Err(blind::refusal_of(op, failed).into()),
+            (None, OpResult::Mismatch { actual }) => Ok(Err(Failure::Conflict(actual))),
+            (None, _) => Ok(Err(Failure::Conflict(None))),
         }
     }
-}
-
-/// Returns the key, the condition, the expiry and the new value, if a commit only replaces the value of one key.
-fn as_swap(accesses: &Accesses) -> Option<(Bytes, Expect, Expiry, Bytes)> {
-    let (key, access) = accesses.first_key_value().filter(|_| accesses.len() == 1)?;
-    let Some(Change::Set(value, expiry)) = &access.change else { return None };
-    Some((key.clone(), access.expect()?, *expiry, value.clone()))
 }
 
 /// Calls the function once. If it has missed a key, its result does not count.
 fn attempt<T, E: From<Error>>(
     state: State,
-    expiry: Expiry,
+    expiry: Option<Expiry>,
     body: &mut impl FnMut(&mut Transaction) -> Result<T, E>,
 ) -> Result<Attempt<T>, E> {
-    let mut transaction =
-        Transaction { state, accesses: Accesses::new(), missing: Vec::new(), mistake: None, expiry };
+    let mut transaction = Transaction {
+        state,
+        footprint: Footprint::default(),
+        missing: Missing::default(),
+        mistake: None,
+        expiry,
+    };
     let result = body(&mut transaction);
-    let Transaction { state, accesses, missing, mistake, .. } = transaction;
-    let has_changes = accesses.values().any(|access| access.change.is_some());
+    let Transaction { state, footprint, missing, mistake, .. } = transaction;
     match (result, mistake) {
-        (Ok(value), None) if has_changes && missing.is_empty() && state.can_check(&accesses) => {
-            Ok(Attempt::Commit(value, state, accesses))
+        (Ok(value), None) if footprint.has_changes() && missing.is_empty() && state.can_check(&footprint) => {
+            Ok(Attempt::Commit(value, state, footprint))
         }
         _ if state.is_tentative() => Ok(Attempt::Repeat),
         _ if !missing.is_empty() => Ok(Attempt::Fetch(state, missing)),

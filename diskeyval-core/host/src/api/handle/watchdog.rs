@@ -1,17 +1,18 @@
 //! Ends the calls of a node whose thread does not run.
 //!
-//! The engine ends a call that is late, but only in a turn, and the program can keep turns from happening: its log subscriber or an inline
-//! callback blocks, or its loop stands still. A timer for each call would slow every write, so one thread checks all nodes of the process.
+//! The engine ends a call that is late, but only in a turn, and the program can keep turns from happening:
+//! its log subscriber or an inline callback blocks, or its loop stands still. A timer for each call would
+//! slow every write, so one thread checks all nodes of the process.
 //!
-//! That thread counts its own ticks, and reads no clock. So after a pause of the whole process, the driver has time to hand out the answers
-//! that have arrived.
+//! That thread counts its own ticks, and reads no clock. So after a pause of the whole process, the driver
+//! has time to hand out the answers that have arrived.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
-use std::{io, thread};
 
 use diskeyval_proto::internal::RequestExt;
 use diskeyval_proto::{Doubt, Error, Refusal, Request};
@@ -22,15 +23,18 @@ use crate::driver::inbox::Requester;
 use crate::fork::ForkGuard;
 use crate::log;
 use crate::sync::lock;
+use crate::threads::spawn_thread;
 
 const TICK: Duration = Duration::from_millis(500);
 
 /// A driver counts as blocked if it takes no turn for so many ticks after it was woken.
 const SILENT_TICKS: u8 = 2;
 
-const BY_THE_LOG: &str = "it waits for the `tracing` subscriber of this program; give that a writer that never blocks, such as `tracing_appender::non_blocking`";
+const BY_THE_LOG: &str = "it waits for the `tracing` subscriber of this program; give that a writer that \
+    never blocks, such as `tracing_appender::non_blocking`";
 
-const BY_THE_PROGRAM: &str = "it takes no turns; a callback of `on_complete_inline` must not block, and a driver of `with_driver` must keep running";
+const BY_THE_PROGRAM: &str = "it takes no turns; a callback of `on_complete_inline` must not block, and a \
+    driver of `with_driver` must keep running";
 
 /// Keeps the thread running. Each driver has one.
 #[derive(Debug)]
@@ -48,7 +52,7 @@ impl Watchdog {
             Some(watchdog) => watchdog,
             None => {
                 let (nodes, added) = mpsc::channel();
-                thread::Builder::new().name("dkv-watchdog".into()).spawn(move || run(&added))?;
+                spawn_thread("dkv-watchdog", move || run(&added))?;
                 Arc::new(Watchdog { nodes, process: ForkGuard::default() })
             }
         };
@@ -225,7 +229,7 @@ mod tests {
             ticks(&handle, &mut silent, SILENT_TICKS);
             handle.shared().timed_calls.note_turn();
         }
-        handle.shared().take_requests().remove(0).2.keep(Ok(Answer::Snapshot(Ok(7))));
+        handle.shared().take_requests().remove(0).2.answer(Ok(Answer::Snapshot(Ok(7))));
         assert_eq!(snapshot.try_take(), Some(Ok(7)));
     }
 

@@ -1,7 +1,7 @@
 //! How a typed handle writes and compares its values.
 //!
-//! Writes take types that are only `Serialize`, and reads types that are only `Deserialize`. So a handle learns the deserializer with its
-//! first read or comparison.
+//! Writes take types that are only `Serialize`, and reads types that are only `Deserialize`. So a handle
+//! learns the deserializer with its first read or comparison.
 
 use std::any::type_name;
 use std::collections::BTreeMap;
@@ -17,12 +17,12 @@ use super::{Decoder, Encoding};
 use crate::api::handle::{Handle, Transaction, after_effect};
 use crate::api::results::Swap;
 
-/// So many copies show whether the encoding of a value varies. Those of a hashed set of two all agree once in 32,768 times, which costs
-/// one needless mismatch.
+/// So many copies show whether the encoding of a value varies. Those of a hashed set of two all agree once in
+/// 32,768 times, which costs one needless mismatch.
 const COPIES: usize = 16;
 
 /// The encoding of a typed handle and its clones.
-pub struct Codec<T> {
+pub(crate) struct Codec<T> {
     encoding: Encoding,
     decoder: Arc<OnceLock<Decoder<T>>>,
 }
@@ -41,13 +41,14 @@ impl<T> From<Encoding> for Codec<T> {
 
 impl<T: DeserializeOwned> Codec<T> {
     /// Returns the encoding for a call that reads.
-    pub fn reading(&self) -> Encoding {
+    pub(crate) fn reading(&self) -> Encoding {
         self.decoder.get_or_init(|| self.encoding.decoder());
         self.encoding
     }
 
-    /// Returns the value of a key, and changes when the key expires. A value that is no `T` is refused, and keeps its expiry.
-    pub async fn get_and_expire(
+    /// Returns the value of a key, and changes when the key expires. A value that is no `T` is refused, and
+    /// keeps its expiry.
+    pub(crate) async fn get_and_expire(
         &self,
         handle: &Handle,
         key: Bytes,
@@ -57,7 +58,8 @@ impl<T: DeserializeOwned> Codec<T> {
         let check = |found: Option<Versioned>| {
             found.map_or(Ok(()), |found| encoding.decode::<T>(&key, &found).map(drop))
         };
-        // A condition on the value would cost a quorum for each call, and concurrent calls would conflict. A local read costs none.
+        // A condition on the value would cost a quorum for each call, and concurrent calls would conflict. A
+        // local read costs none.
         if check(handle.until(end).get_with(key.clone(), Read::Local).await?).is_err() {
             check(handle.until(end).get_with(key.clone(), Read::Linearizable).await?)?;
         }
@@ -68,13 +70,13 @@ impl<T: DeserializeOwned> Codec<T> {
 
 impl<T: Serialize + DeserializeOwned> Codec<T> {
     /// Returns the condition of a [`swap`](Codec::swap) that a key has this value.
-    pub fn expect_in_swap(&self, value: &T) -> Result<Expect, Error> {
+    pub(crate) fn expect_in_swap(&self, value: &T) -> Result<Expect, Error> {
         self.reading();
         self.encode(value).map(Expect::Value)
     }
 
     /// Returns the condition of a batch that a key has this value. A batch compares bytes.
-    pub fn expect_in_batch(&self, value: &T) -> Result<Expect, Error> {
+    pub(crate) fn expect_in_batch(&self, value: &T) -> Result<Expect, Error> {
         self.reading();
         let expected = self.encode(value)?;
         self.check_comparable(&expected, |one, other| one == other)?;
@@ -84,7 +86,7 @@ impl<T: Serialize + DeserializeOwned> Codec<T> {
 
 impl<T: Serialize> Codec<T> {
     /// Serializes a value that is to be stored.
-    pub fn encode(&self, value: &T) -> Result<Bytes, Error> {
+    pub(crate) fn encode(&self, value: &T) -> Result<Bytes, Error> {
         match self.decoder.get() {
             Some(decoder) => self.encoding.encode_for(*decoder, value),
             None => self.encoding.encode(value),
@@ -92,12 +94,12 @@ impl<T: Serialize> Codec<T> {
     }
 
     /// Returns the operation that sets a key, with the expiry of the handle.
-    pub fn set_op(&self, handle: &Handle, key: impl IntoBytes, value: &T) -> Result<Op, Error> {
+    pub(crate) fn set_op(&self, handle: &Handle, key: impl IntoBytes, value: &T) -> Result<Op, Error> {
         Ok(Op::set(key, self.encode(value)?).expires(handle.expiry.unwrap_or(Expiry::Never)))
     }
 
     /// Sets a key in a transaction, with the expiry of the handle, or else with that of the transaction.
-    pub fn set_in(
+    pub(crate) fn set_in(
         &self,
         handle: &Handle,
         transaction: &mut Transaction,
@@ -112,8 +114,25 @@ impl<T: Serialize> Codec<T> {
         Ok(())
     }
 
-    /// Sets a key, or deletes it, if it is as expected. A value also matches if it is the same once it was read as a `T`.
-    pub async fn swap(
+    /// Appends a key in a transaction, with the same expiry as [`set_in`](Codec::set_in).
+    pub(crate) fn append_in(
+        &self,
+        handle: &Handle,
+        transaction: &mut Transaction,
+        prefix: impl IntoBytes,
+        value: &T,
+    ) -> Result<(), Error> {
+        let value = self.encode(value)?;
+        match handle.expiry {
+            Some(expiry) => transaction.append_with(prefix, value, expiry),
+            None => transaction.append(prefix, value),
+        }
+        Ok(())
+    }
+
+    /// Sets a key, or deletes it, if it is as expected. A value also matches if it is the same once it was
+    /// read as a `T`.
+    pub(crate) async fn swap(
         &self,
         handle: &Handle,
         key: Bytes,
@@ -169,8 +188,8 @@ impl<T: Serialize> Codec<T> {
             return Ok(());
         }
         let why = format!(
-            "equal values of {} have different encodings, so they cannot be compared: use `update` or `Expect::Revision`, or a \
-             `BTreeSet` or `BTreeMap` in place of a hashed one",
+            "equal values of {} have different encodings, so they cannot be compared: use `update` or \
+             `Expect::Revision`, or a `BTreeSet` or `BTreeMap` in place of a hashed one",
             type_name::<T>()
         );
         Err(Refusal::Codec { why }.into())

@@ -16,6 +16,9 @@ use crate::command::{Arguments, LOCK_NEEDS_COMMAND, Mistake, text};
 pub(in crate::command) const QUOTED: &str =
     "the form of this command is `quoted COMMAND \"K\" ...`, with K in quotation marks as `state` shows it";
 
+/// Only so many bytes at the end of a line are searched for a flag.
+const LONGER_THAN_FLAGS: usize = 64;
+
 /// What is left of a line after a space or tab; `None` at its end.
 type Rest<'l> = Option<&'l [u8]>;
 
@@ -58,7 +61,7 @@ fn read(line: &[u8], origin: Origin) -> Result<Arguments, Mistake> {
     let first = take_word(&mut rest);
     let is_quoted = first == b"quoted";
     let name = if is_quoted { take_word(&mut rest) } else { first };
-    let rows = rows_for(name, words(rest.unwrap_or_default()))
+    let rows = rows_for(name, words(rest.filter(|_| begins_with_dash(rest)).unwrap_or_default()))
         .map_err(|why| if is_quoted { QUOTED.to_owned().into() } else { why })?;
     let has_key = |row: &Row| row.parameters().any(|(kind, _)| kind.is_key());
     for row in rows.iter().filter(|row| !is_quoted || has_key(row)) {
@@ -86,9 +89,16 @@ fn read(line: &[u8], origin: Origin) -> Result<Arguments, Mistake> {
     Err(rows[0].mistake(if is_quoted { QUOTED.into() } else { rows[0].wrong_form() + spaces }))
 }
 
+/// Tells whether the next word can be a flag, without a search for its end: it may be a value of megabytes.
+fn begins_with_dash(rest: Rest<'_>) -> bool {
+    skip_blanks(rest.unwrap_or_default()).starts_with(b"-")
+}
+
 fn take_leading_flags(row: &Row, rest: &mut Rest<'_>) -> Vec<&'static str> {
     let (mut flags, mut ahead) = (Vec::new(), *rest);
-    while let Some(flag) = row.flag(take_word(&mut ahead)).filter(|flag| !flags.contains(flag)) {
+    while begins_with_dash(ahead)
+        && let Some(flag) = row.flag(take_word(&mut ahead)).filter(|flag| !flags.contains(flag))
+    {
         flags.push(flag);
         *rest = ahead;
     }
@@ -107,8 +117,12 @@ fn take_dashes(rest: &mut Rest<'_>) -> bool {
 
 fn take_trailing_flags(row: &Row, rest: &mut Rest<'_>, flags: &mut Vec<&'static str>) {
     while let Some(line) = rest.map(<[u8]>::trim_ascii_end)
-        && let Some(flag) =
-            line.rsplit(is_blank).next().and_then(|last| row.flag(last)).filter(|flag| !flags.contains(flag))
+        && let Some(flag) = line
+            .rchunks(LONGER_THAN_FLAGS)
+            .next()
+            .and_then(|end| end.rsplit(is_blank).next())
+            .and_then(|last| row.flag(last))
+            .filter(|flag| !flags.contains(flag))
     {
         flags.push(flag);
         *rest = line.strip_suffix(flag.as_bytes());

@@ -65,7 +65,8 @@ pub fn write_for_hosts(
     write(dir, secret.map(authority_of).transpose()?, nodes, clients, hosts)
 }
 
-/// Works like [`write_new`], with the CA of a secret. `ca.pem` gets the CAs of all its lines, and no key of a CA is written.
+/// Works like [`write_new`], with the CA of a secret. `ca.pem` gets the CAs of all its lines, and no key of a
+/// CA is written.
 ///
 /// # Errors
 /// As [`write_new`]; [`CertsError::BadAuthority`] if the secret cannot be used.

@@ -442,7 +442,8 @@ impl Mounted {
     /// Returns `None`, with a note, if this process is not allowed to mount.
     fn new(options: &std::ffi::CStr) -> Option<Mounted> {
         let dir = Scratch::new();
-        // Not by the program `mount`: a child process would keep the files of other tests open until it has started.
+        // Not by the program `mount`: a child process would keep the files of other tests open until it has
+        // started.
         if rustix::mount::mount(
             "diskeyval-test",
             dir.text(),

@@ -128,8 +128,8 @@ impl OpenDirectory {
         Ok(unlinkat(self.descriptor(), name, AtFlags::empty())?)
     }
 
-    /// Makes the creation and removal of files durable. Some file systems (shared folders of virtual machines, and some in user
-    /// space) do not support that, and their error does not mention it.
+    /// Makes the creation and removal of files durable. Some file systems (shared folders of virtual
+    /// machines, and some in user space) do not support that, and their error does not mention it.
     pub(crate) fn sync(&self) -> io::Result<()> {
         self.descriptor().sync_all().map_err(|error| match error.kind() {
             ErrorKind::InvalidInput | ErrorKind::Unsupported => {

@@ -23,10 +23,11 @@ pub(super) struct Admission {
     pub(super) counters: InboundConnections,
     pub(super) handshakes: Handshakes,
     errors: AcceptErrors,
-    /// The last connection whose file descriptor belongs to the reserve. The handshake that gave way has left a lower number free, so
-    /// the number of the next connection does not show the shortage.
+    /// The last connection whose file descriptor belongs to the reserve. The handshake that gave way has left
+    /// a lower number free, so the number of the next connection does not show the shortage.
     in_reserve: Option<ConnId>,
-    /// When to accept again, if connections were left waiting. The listener does not announce them a second time.
+    /// When to accept again, if connections were left waiting. The listener does not announce them a second
+    /// time.
     pub(super) resumes_at: Option<Instant>,
 }
 

@@ -1,10 +1,11 @@
-//! Outbound connections: resolves the name, and tries one address after the other. Each attempt is a connection of its own.
+//! Outbound connections: resolves the name, and tries one address after the other. Each attempt is a
+//! connection of its own.
 
 use std::collections::VecDeque;
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use std::{io, thread};
 
 use diskeyval_proto::{Address, ConnId, DialError, DialId, Input, Instant, NodeId, Origin};
 
@@ -12,6 +13,7 @@ use super::{Connection, Connections, Stage};
 use crate::log::{self, debug};
 use crate::net::io::Io;
 use crate::net::sockets::{dial_error, resolve};
+use crate::threads::spawn_thread;
 
 /// A dial that has no established connection yet.
 pub(super) struct Dial {
@@ -24,8 +26,8 @@ pub(super) struct Dial {
     failure: Option<DialError>,
 }
 
-/// A name that a thread resolves, since the resolver of the operating system may block for half a minute. A dial that times out and is
-/// repeated waits for the same answer, or the number of threads would grow.
+/// A name that a thread resolves, since the resolver of the operating system may block for half a minute. A
+/// dial that times out and is repeated waits for the same answer, or the number of threads would grow.
 pub(super) struct Lookup {
     address: Address,
     answer: Arc<OnceLock<io::Result<Vec<SocketAddr>>>>,
@@ -53,7 +55,7 @@ impl Connections {
         if self.lookups.iter().all(|lookup| lookup.address != *address) {
             let lookup = Lookup { address: address.clone(), answer: Arc::default() };
             let (address, answer, wake) = (address.clone(), lookup.answer.clone(), self.wake.clone());
-            thread::Builder::new().name(format!("dkv-{}-dns", self.node)).spawn(move || {
+            spawn_thread(&format!("dkv-{}-dns", self.node), move || {
                 answer.get_or_init(|| resolve(&address));
                 wake();
             })?;
@@ -89,7 +91,8 @@ impl Connections {
     pub(super) fn attempt_has_failed(&mut self, io: &mut dyn Io, conn: ConnId, error: &io::Error) {
         let why = self.table[&conn].remote.map(|remote| dial_error(&remote, error));
         let mut dial = self.take_dial(io, conn);
-        // No answer takes precedence over a refusal: the peer may be cut off at that address, so it may still be running.
+        // No answer takes precedence over a refusal: the peer may be cut off at that address, so it may still
+        // be running.
         if dial.failure != Some(DialError::Silent) {
             dial.failure = why;
         }

@@ -2,20 +2,28 @@
 //!
 //! `diskeyval ctl` sends these commands with the word `attached` before them, which need the connection:
 //!
-//! - `attached timed lock K SECONDS` answers `ok TOKEN`, and a [descriptor](JobDescriptor) comes with that. The caller holds the lock
-//!   until it sends `unlock`. It counts the time itself, and so notices a node that hangs: the node answers each line `remaining` with
-//!   `ok MILLISECONDS`, for which the lock is held at least. If the caller leaves without `unlock`, its command may still run: the lock
-//!   lasts until that descriptor is closed, and then for its time to live.
-//! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a chunk, each
-//!   followed by that many bytes, then the answer to `backup`. `attached saved` lets the node count the backup.
+//! - `attached timed lock K SECONDS` answers `ok TOKEN`, and a [descriptor](JobDescriptor) comes with that.
+//!   The caller holds the lock until it sends `unlock`. It counts the time itself, and so notices a node that
+//!   hangs: the node answers each line `remaining` with `ok MILLISECONDS`, for which the lock is held at
+//!   least. If the caller leaves without `unlock`, its command may still run: the lock lasts until that
+//!   descriptor is closed, and then for its time to live.
+//! - `attached backup FILE` sends the backup, and the caller writes the file: lines with the length of a
+//!   chunk, each followed by that many bytes, then the answer to `backup`. `attached saved` lets the node
+//!   count the backup.
 //! - `attached by NAME` names the caller for the log, in its own words.
-//! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix: `ok DIRECTORY`, or a refusal.
-//! - `attached began EARLIEST UNTIL HEX` answers `ok REVISION`, after which the deletion of this prefix has begun, or `absent`.
+//! - `attached copy HEX` says where `delete --prefix` would save the keys with this prefix: `ok DIRECTORY`,
+//!   or a refusal.
+//! - `attached began EARLIEST UNTIL HEX` answers `ok REVISION`, after which the deletion of this prefix has
+//!   begun, or `absent`.
 //! - `attached record` sends the flight recording in the same way, then `ok BYTES`.
-//! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`. `attached spared` answers
-//!   `ok COUNT` for the locks and leased keys that the last export has left out.
-//! - `attached init [MILLISECONDS]` is `init` with a time limit. After `attached init-from [MILLISECONDS]`, the node answers `ok`, and
-//!   the caller sends a backup in such chunks, the last of which is empty. The answer to `init FILE` follows.
+//! - `attached keys PREFIX` and `attached export PREFIX` send their lines in the same way, then `ok COUNT`.
+//!   `attached spared` answers `ok COUNT` for the locks and leased keys that the last export has left out.
+//! - `attached init [MILLISECONDS]` is `init` with a time limit. After `attached init-from [MILLISECONDS]`,
+//!   the node answers `ok`, and the caller sends a backup in such chunks, the last of which is empty. The
+//!   answer to `init FILE` follows.
+//!
+//! A caller that reads slowly can be [cut off](crate::command::CUT_OFF). That refusal takes the place of the next chunk. In the answer to
+//! `state`, it follows the last value, and the connection closes without a line feed.
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::thread;
@@ -66,7 +74,8 @@ impl<'s> Caller<'s> {
         }
     }
 
-    /// Answers commands until `quit`, the end of the input, or the end of the node, when `node` returns `None`.
+    /// Answers commands until `quit`, the end of the input, or the end of the node, when `node` returns
+    /// `None`.
     pub(super) fn serve<N: Operate>(mut self, node: &impl Fn() -> Option<N>) -> io::Result<()> {
         let mut stream = self.stream;
         let _in_span = self.span.clone().entered();
@@ -94,7 +103,8 @@ impl<'s> Caller<'s> {
         })
     }
 
-    /// Frees the place of this connection for short commands. Returns `false` if there is no other place for it.
+    /// Frees the place of this connection for short commands. Returns `false` if there is no other place for
+    /// it.
     fn set_waiting(&self) -> bool {
         check_file_limit(self.stream, ConnectionKind::Program).is_ok() && self.connection.set_waiting()
     }
@@ -267,7 +277,8 @@ impl<R: BufRead> Read for Chunks<'_, R> {
     }
 }
 
-/// Waits while processes of a command have its descriptor, and then for the time to live, since others may have closed it and work on.
+/// Waits while processes of a command have its descriptor, and then for the time to live, since others may
+/// have closed it and work on.
 fn outlast_job(lock: &Lock, descriptor: &JobDescriptor) {
     while !lock.lease().is_void() && !descriptor.wait_closed(LOCK_POLL_INTERVAL) {}
     let closed_at = Instant::now();

@@ -1,7 +1,7 @@
 //! The file descriptor by which the processes of a command keep its lock, even if their `ctl` is killed.
 //!
-//! It is the reading end of a pipe, so it carries no commands, and a command of another user gains no rights by it. The node has the
-//! writing end, which reports an error once the last process has closed the other.
+//! It is the reading end of a pipe, so it carries no commands, and a command of another user gains no rights
+//! by it. The node has the writing end, which reports an error once the last process has closed the other.
 
 use std::io::{self, Write};
 use std::time::Duration;
@@ -16,7 +16,8 @@ pub(super) struct JobDescriptor {
 
 #[cfg(unix)]
 impl JobDescriptor {
-    /// Sends a line, and the descriptor with it. A caller that does not ask for descriptors gets only the line.
+    /// Sends a line, and the descriptor with it. A caller that does not ask for descriptors gets only the
+    /// line.
     pub(super) fn send(mut stream: &ControlStream, line: &[u8]) -> io::Result<JobDescriptor> {
         use std::mem::MaybeUninit;
         use std::os::fd::AsFd;

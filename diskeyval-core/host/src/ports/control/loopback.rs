@@ -1,7 +1,9 @@
-//! The control socket where the standard library has no Unix sockets: a port on loopback, and a file in place of the socket's.
+//! The control socket where the standard library has no Unix sockets: a port on loopback, and a file in place
+//! of the socket's.
 //!
-//! The file has the port and two random tokens, so its permissions decide who can connect. The caller sends the first token. The node
-//! answers with the second, since another process may have taken the port of a node that was killed.
+//! The file has the port and two random tokens, so its permissions decide who can connect. The caller sends
+//! the first token. The node answers with the second, since another process may have taken the port of a node
+//! that was killed.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};

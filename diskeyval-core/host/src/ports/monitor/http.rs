@@ -1,4 +1,5 @@
-//! Requests and answers of HTTP/1.1, as far as a monitor needs them: one request in a connection, without a body.
+//! Requests and answers of HTTP/1.1, as far as a monitor needs them: one request in a connection, without a
+//! body.
 
 use std::io::{self, ErrorKind, Read, Write};
 
@@ -85,7 +86,8 @@ impl Answer {
     }
 }
 
-/// Reads a request. Returns `None` if the client has sent nothing: browsers open connections that they may need later.
+/// Reads a request. Returns `None` if the client has sent nothing: browsers open connections that they may
+/// need later.
 ///
 /// # Errors
 /// The answer to an invalid request.

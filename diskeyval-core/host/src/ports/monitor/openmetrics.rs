@@ -8,7 +8,8 @@ use diskeyval_proto::{MemberRole, Metrics, RaftRole, Standing, Status};
 
 use crate::command::Verdict;
 
-/// Returns status and counters of a node as [OpenMetrics](https://prometheus.io/docs/specs/om/open_metrics_spec/) 1.0
+/// Returns status and counters of a node as
+/// [OpenMetrics](https://prometheus.io/docs/specs/om/open_metrics_spec/) 1.0
 /// text. Counters are called `diskeyval_…_total`. Send it as `application/openmetrics-text; version=1.0.0;
 /// charset=utf-8`.
 pub fn openmetrics(status: &Status, metrics: &Metrics) -> String {
@@ -69,7 +70,8 @@ pub(super) fn text(status: &Status, metrics: &Metrics, format: Format) -> String
     node(status, &mut text);
     text.gauge(
         "cluster_info",
-        "1, with the id of the cluster. A new id means that the cluster was founded again, recovered or restored.",
+        "1, with the id of the cluster. A new id means that the cluster was bootstrapped again, recovered or \
+         restored.",
         status.cluster_id.map(|id| (label("cluster_id", &id), 1)),
     );
     verdict(status, &mut text);
@@ -239,10 +241,18 @@ fn members(status: &Status, text: &mut Text) {
             Some((label(&member.node_id), format!("{}.{:03}", heard.as_secs(), heard.subsec_millis())))
         }),
     );
+    text.gauge(
+        "member_round_trip_seconds",
+        "The last round trip from this node to the member, with the time in queues.",
+        members().filter_map(|member| {
+            let time = member.round_trip?;
+            Some((label(&member.node_id), format!("{}.{:06}", time.as_secs(), time.subsec_micros())))
+        }),
+    );
 }
 
-/// Writes when certificates expire. Several can have the same name, such as an old and a new CA: the first to expire
-/// counts.
+/// Writes when certificates expire. Several can have the same name, such as an old and a new CA: the first to
+/// expire counts.
 fn certificates(status: &Status, text: &mut Text) {
     let Some(known) = &status.certificates else { return };
     let own = [("own", &known.own)].into_iter();

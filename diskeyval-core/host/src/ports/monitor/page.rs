@@ -9,8 +9,8 @@ use diskeyval_proto::{CertificateStatus, MemberRole, MemberStatus, Metrics, Stan
 
 use crate::command::Verdict;
 
-/// The page, with markers for its title, its content and the certificates. Its script loads the page again and again, and draws
-/// curves from the counters in it.
+/// The page, with markers for its title, its content and the certificates. Its script loads the page again
+/// and again, and draws curves from the counters in it.
 const PAGE: &str = include_str!("page.html");
 
 /// Returns the page of a node.
@@ -92,7 +92,8 @@ fn quota(status: &Status) -> String {
     let Some((quota, _)) = status.quota() else { return String::new() };
     let used = status.state_bytes;
     format!(
-        "<p><label>The keys take {} of the quota of {}<meter value={used} max={quota} high={} optimum=0></meter></label></p>",
+        "<p><label>The keys take {} of the quota of {}<meter value={used} max={quota} high={} \
+         optimum=0></meter></label></p>",
         ByteSize(used as u64),
         ByteSize(quota as u64),
         quota / 5 * 4

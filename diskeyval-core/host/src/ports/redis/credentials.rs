@@ -1,4 +1,5 @@
-//! The passwords and certificates of the port. Each file is watched, and one that cannot be used does not hold back the others.
+//! The passwords and certificates of the port. Each file is watched, and one that cannot be used does not
+//! hold back the others.
 
 use std::io;
 use std::path::Path;
@@ -23,7 +24,8 @@ use crate::log;
 pub(super) struct Credentials {
     pub(super) users: Users,
     pub(super) tls: Option<Arc<ServerConfig>>,
-    /// Verifies the certificates of clients. It is the same allocation for as long as the file of their CA has the same content.
+    /// Verifies the certificates of clients. It is the same allocation for as long as the file of their CA
+    /// has the same content.
     pub(super) client_ca: Option<Arc<dyn ClientCertVerifier>>,
 }
 
@@ -169,7 +171,8 @@ fn password(text: &str) -> Result<String, String> {
         return Err("the file has several lines: the password is one".into());
     }
     if password != password.trim() {
-        log::warn!(target: log::REDIS, "the password for Redis clients begins or ends with a space, which clients must send");
+        log::warn!(target: log::REDIS, "the password for Redis clients begins or ends with a space, which \
+            clients must send");
     }
     Ok(password.into())
 }

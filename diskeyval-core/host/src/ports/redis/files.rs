@@ -15,7 +15,8 @@ use crate::log;
 use crate::net::renewal::{ExpiryWarnings, RenewalError};
 use crate::sync::lock;
 
-/// How often the files are read. A change counts when two reads in a row have found it, since files are replaced one after the other.
+/// How often the files are read. A change counts when two reads in a row have found it, since files are
+/// replaced one after the other.
 const READ_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Where the passwords and certificates of a port come from.
@@ -73,13 +74,15 @@ impl RedisFiles {
         self.publish(state);
     }
 
-    /// Loads the files whenever they change, and warns before certificates expire, until the sender is dropped.
+    /// Loads the files whenever they change, and warns before certificates expire, until the sender is
+    /// dropped.
     pub(super) fn watch(&self, stop: &Receiver<()>) {
         let (mut former, mut warnings) = (None, ExpiryWarnings::default());
         loop {
             for event in warnings.due_for(self.certificates().iter().map(|certificate| ("", certificate))) {
                 if let Event::CertExpires { whose, days_left } = event {
-                    log::warn!(target: log::REDIS, whose, days_left, "a certificate of the Redis port expires: renew it");
+                    log::warn!(target: log::REDIS, whose, days_left, "a certificate of the Redis port \
+                        expires: renew it");
                 }
             }
             if stop.recv_timeout(READ_INTERVAL) != Err(RecvTimeoutError::Timeout) {

@@ -52,11 +52,15 @@ const READ_BYTES: usize = 64 << 10;
 /// After an error, the next connection is accepted with this delay.
 const ACCEPT_RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// How many bytes are read and discarded before a connection is closed. With unread input, the close would discard the last reply.
+/// How many bytes are read and discarded before a connection is closed. With unread input, the close would
+/// discard the last reply.
 const MAX_DRAINED_BYTES: usize = 1 << 20;
 
 /// The node's thread sends a reply of at most so many bytes itself.
 const MAX_DIRECT_REPLY: usize = 4 << 10;
+
+/// After so many bytes for one client, the others get their turn.
+const MAX_WRITTEN: usize = 8 << 20;
 
 struct Client {
     stream: Stream,
@@ -64,7 +68,8 @@ struct Client {
     is_readable: bool,
     /// Whether the client has closed its side. The poll reports that only once.
     is_finished: bool,
-    /// Whether a write has failed. The requests that have arrived are still carried out, and their replies are dropped.
+    /// Whether a write has failed. The requests that have arrived are still carried out, and their replies
+    /// are dropped.
     is_gone: bool,
 }
 
@@ -84,7 +89,7 @@ struct Listener {
     tls: Option<Arc<ServerConfig>>,
     /// The CA that has verified the open connections.
     client_ca: Option<Arc<dyn ClientCertVerifier>>,
-    /// The long script that is running. Its thread sends the result, and then wakes this thread.
+    /// The long request that is running. Its thread sends the result, and then wakes this thread.
     job: Option<(RequestId, Receiver<Option<Box<JobResult>>>)>,
     clock: Clock,
     /// The latencies and the number of clients, for the status of the node.
@@ -120,7 +125,8 @@ impl Sockets {
     }
 }
 
-/// The waker of a single write. The node's thread sends the reply, so that the client does not wait until another thread has woken.
+/// The waker of a single write. The node's thread sends the reply, so that the client does not wait until
+/// another thread has woken.
 struct DirectReply {
     request: RequestId,
     listener: Weak<Mutex<Listener>>,
@@ -238,7 +244,8 @@ impl Listener {
         self.writable.extend(self.server.take_answered());
         self.writable.sort_unstable();
         self.writable.dedup();
-        // Writing may unblock further requests of a client. They run in the next turn, after other clients were read.
+        // Writing may unblock further requests of a client. They run in the next turn, after other clients
+        // were read.
         for id in std::mem::take(&mut self.writable) {
             if self.write(id) && self.server.has_ended(id) {
                 self.stop_listening_if_node_ends(node);
@@ -246,10 +253,11 @@ impl Listener {
             }
         }
         lock(&self.load).1 = self.clients.len();
-        wait.timeout = self.timeout();
+        (wait.connections, wait.timeout) = (self.clients.len(), self.timeout());
     }
 
-    /// Uses other users and certificates from now on. If the CA for clients has changed, closes the connections that it refuses.
+    /// Uses other users and certificates from now on. If the CA for clients has changed, closes the
+    /// connections that it refuses.
     fn use_credentials(&mut self, Credentials { users, tls, client_ca }: Credentials, buffer: &mut [u8]) {
         self.server.set_users(users);
         self.tls = tls;
@@ -270,8 +278,9 @@ impl Listener {
         }
     }
 
-    /// Closes the listeners once the node refuses all calls. Libraries try again after a refused connection, but not after a refused
-    /// call. So this comes before a client is accepted, and before one is disconnected.
+    /// Closes the listeners once the node refuses all calls. Libraries try again after a refused connection,
+    /// but not after a refused call. So this comes before a client is accepted, and before one is
+    /// disconnected.
     fn stop_listening_if_node_ends(&mut self, node: &Handle) {
         if node.shared().inbox.is_stopping() {
             self.listeners.clear();
@@ -293,9 +302,11 @@ impl Listener {
         }
     }
 
-    /// After a long pause, drops the requests of the clients that have left. Those clients may have repeated them at another node.
+    /// After a long pause, drops the requests of the clients that have left. Those clients may have repeated
+    /// them at another node.
     ///
-    /// A poll that the pause has interrupted has no events, and only a later poll reports that an accepted client has left.
+    /// A poll that the pause has interrupted has no events, and only a later poll reports that an accepted
+    /// client has left.
     #[cold]
     fn drop_departed(&mut self, wait: &mut PortWait, buffer: &mut [u8], now: Instant) {
         for _ in 0..MAX_POLLS_AFTER_PAUSE {
@@ -422,10 +433,17 @@ impl Listener {
         });
     }
 
-    /// Writes the replies of a client, as far as its socket accepts them. Returns `false` if it has to wait for the socket.
+    /// Writes the replies of a client, as far as its socket accepts them. Returns `false` if it has to wait
+    /// for the socket, or for the next turn.
     fn write(&mut self, id: ClientId) -> bool {
         let Some(client) = self.clients.get_mut(&id) else { return true };
+        let mut sent = 0;
         loop {
+            if sent >= MAX_WRITTEN {
+                // The server has work after `sent`, so the thread does not wait.
+                self.writable.push(id);
+                return false;
+            }
             let unread = self.server.unread(id);
             let written = match unread {
                 _ if client.is_gone => Ok(unread.len()),
@@ -436,7 +454,10 @@ impl Listener {
                 Ok(0) => return true,
                 // The server has disconnected this client, so its unsent replies are dropped.
                 Err(_) if self.server.was_aborted(id) => return true,
-                Ok(len) => self.server.sent(id, len),
+                Ok(len) => {
+                    sent += len;
+                    self.server.sent(id, len);
+                }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return false,
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 // The read that follows finds the end of the input.
@@ -462,7 +483,8 @@ impl Listener {
         self.server.disconnect(id);
     }
 
-    /// Takes the result of a batch and sends a short reply. Runs on the node's thread, and so carries out no request.
+    /// Takes the result of a batch and sends a short reply. Runs on the node's thread, and so carries out no
+    /// request.
     fn reply_directly(&mut self, request: RequestId) {
         let Some(at) = self.pending.iter().position(|(number, _)| *number == request) else { return };
         let waker = Waker::from(self.wakeup.clone());
@@ -501,7 +523,8 @@ impl Listener {
         });
     }
 
-    /// Runs a long script on a thread of its own. The thread ends within the time limit of a script, and holds no handle of the node.
+    /// Runs a long request on a thread of its own. The thread ends within the time limit of such a request, and
+    /// holds no handle of the node.
     fn run_job(&mut self, number: RequestId, job: Job) {
         let ((sender, done), wakeup) = (channel(), self.wakeup.clone());
         let run = move || {

@@ -55,7 +55,8 @@ impl Stream {
         let Some(tls) = self.tls.as_ref().filter(|tls| !tls.is_handshaking()) else { return Ok(()) };
         let Some(ca) = self.new_ca.take() else { return Ok(()) };
         let verified = match tls.peer_certificates() {
-            // A certificate that has expired since the handshake closes no connection, so an added CA must not either.
+            // A certificate that has expired since the handshake closes no connection, so an added CA must
+            // not either.
             Some([own, intermediates @ ..]) => ca
                 .verify_client_cert(own, intermediates, UnixTime::now())
                 .or_else(|_| ca.verify_client_cert(own, intermediates, self.accepted_at)),

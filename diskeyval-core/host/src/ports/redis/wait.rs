@@ -19,6 +19,8 @@ pub struct PortWait {
     wakeup: Arc<Wakeup>,
     /// How long the thread may wait. `None` means without limit.
     pub timeout: Option<Duration>,
+    /// How many clients are connected.
+    pub connections: usize,
     /// From how many clients the last turn has read.
     pub clients: usize,
     /// How many writes and other requests the last turn has left to the node's driver.
@@ -28,7 +30,15 @@ pub struct PortWait {
 impl PortWait {
     pub(super) fn new(poll: Poll, wakeup: Arc<Wakeup>) -> PortWait {
         let events = Events::with_capacity(EVENTS);
-        PortWait { poll, events, wakeup, timeout: Some(Duration::ZERO), clients: 0, requests: 0 }
+        PortWait {
+            poll,
+            events,
+            wakeup,
+            timeout: Some(Duration::ZERO),
+            connections: 0,
+            clients: 0,
+            requests: 0,
+        }
     }
 
     /// Waits for events, for [`timeout`](PortWait::timeout) at most.
@@ -39,7 +49,8 @@ impl PortWait {
         self.poll(self.timeout)
     }
 
-    /// Takes the events that have arrived, and returns `true` if there are any. Then the wait must end: no poll reports them again.
+    /// Takes the events that have arrived, and returns `true` if there are any. Then the wait must end: no
+    /// poll reports them again.
     ///
     /// # Errors
     /// The operating system no longer reports events.

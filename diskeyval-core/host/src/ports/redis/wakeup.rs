@@ -61,7 +61,8 @@ impl Wakeup {
 
     fn wake_thread(&self) {
         if let Err(error) = self.waker.wake() {
-            warn!(target: log::REDIS, "a Redis client waits longer than necessary: {}", io_error_text(&error));
+            warn!(target: log::REDIS, "a Redis client waits longer than necessary: \
+                {}", io_error_text(&error));
         }
     }
 }

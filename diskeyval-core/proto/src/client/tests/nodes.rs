@@ -1,8 +1,8 @@
 //! Nodes that move, and nodes that are silent.
 
 use super::*;
+use crate::config::MAX_FRAME;
 use crate::transport::{Frame, FrameDecoder, write_client};
-use crate::types::MAX_FRAME;
 
 /// Each node gets another address when it restarts, like a pod. The leader is the last one.
 #[test]

@@ -161,10 +161,11 @@ fn several_keys_are_of_one_state_and_a_message_has_a_limit() {
     for key in ["a", "b"] {
         cluster.batch(Op::set(key, alloc::vec![0; 1 << 20])).expect("a write");
     }
-    let mut look_up = |keys: Vec<Bytes>| match cluster.answer(Request::LookUp(keys, Read::Linearizable)) {
-        Answer::LookedUp(Ok(found)) => found.keys,
-        other => panic!("{other:?}"),
-    };
+    let mut look_up =
+        |keys: Vec<Bytes>| match cluster.answer(Request::LookUp(keys, Vec::new(), Read::Linearizable)) {
+            Answer::LookedUp(Ok(found)) => found.keys,
+            other => panic!("{other:?}"),
+        };
     let found = look_up(["a", "b", "c"].map(Bytes::from).into());
     assert!(matches!(found[..], [Lookup::Found(_), Lookup::LeftOut, Lookup::Absent]));
     assert_eq!(look_up(alloc::vec!["c".into(); 20_000]).len(), 16_384);

@@ -73,3 +73,18 @@ fn the_answer_to_a_write_has_the_value_that_is_read_back() {
     let result = cluster.answer(Request::Batch([Op::expire("k", WITHIN), Op::read_back("k")].into()));
     assert!(matches!(result, Answer::Batched(Ok(result)) if result.value == Some("v".into())));
 }
+
+#[test]
+fn a_write_beyond_the_largest_frame_is_refused_and_disturbs_no_other() {
+    let mut cluster = web();
+    assert!(cluster.batch(Op::set("largest", alloc::vec![1; 1 << 20])).is_ok());
+    let connections = cluster.client.uplink.connections;
+    let [before, large, after] =
+        [1, 3 << 20, 1].map(|len| cluster.ask(Request::Batch(Op::set("k", alloc::vec![1; len]).into())));
+    let Answer::Batched(Err(Error::Refused(why))) = cluster.answer_to(large) else { panic!("it is refused") };
+    assert!(alloc::format!("{why}").contains("or 1048576 for a value"), "{why}");
+    assert!(
+        [before, after].into_iter().all(|write| matches!(cluster.answer_to(write), Answer::Batched(Ok(_))))
+    );
+    assert_eq!(cluster.client.uplink.connections, connections);
+}

@@ -1,7 +1,11 @@
-//! Collects the facts for `fleet/handover.rs`, and carries its steps out: at a node that ends, and at its leader.
+//! Collects the facts for `fleet/handover.rs`, and carries its steps out: at a node that ends, and at its
+//! leader.
 //!
-//! In a *handover*, a member that stops or leaves sends a *notice* to the other members, and waits while the leader passes its
-//! vote to another replica, its *successor*.
+//! In a *handover*, a member that stops or leaves sends a *notice* to the other members, and waits while the
+//! leader passes its vote to another replica, its *successor*.
+//!
+//! A voter reports by itself that it is overdue. A count at the leader would miss the wait for locks, and
+//! would begin again with each link.
 
 use alloc::format;
 use alloc::string::String;
@@ -10,6 +14,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Autopilot, is_temporary};
+use crate::config::default_handover;
 use crate::engine::observer::Observer;
 use crate::engine::own::{Ending, Phase};
 use crate::engine::parts::{Belonging, Facts, InLog, Parts};
@@ -20,21 +25,25 @@ use crate::fleet::handover::{
 use crate::io::Answer;
 use crate::mutants::{Mutant, is, mutate};
 use crate::transport::Service;
-use crate::types::{Asker, Membership, NodeId, Seat, default_handover};
+use crate::types::{Asker, Membership, NodeId, Seat};
 
-/// How long a node waits for its removal while no successor makes progress, unless its discovery sets another time.
+/// How long a node waits for its removal while no successor makes progress, unless its discovery sets another
+/// time.
 pub const HANDOVER_LIMIT: Duration = default_handover();
 
-/// The time to end the leases of the program, so that nobody waits for their times to live. It covers a failover.
+/// The time to end the leases of the program, so that nobody waits for their times to live. It covers a
+/// failover.
 const END_LEASES_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Returns `true` if the link to a voter has closed during the handover of this node, while that voter was ending.
+/// Returns `true` if the link to a voter has closed during the handover of this node, while that voter was
+/// ending.
 fn has_ended(node: Facts<'_>, seat: &Seat) -> bool {
     node.phase.handover().is_some_and(|ending| ending.ended_voters.contains(&seat.id))
 }
 
 impl Autopilot {
-    /// Lets the locks that the program still holds outlast the stop that follows, and answers whether another process could take them.
+    /// Lets the locks that the program still holds outlast the stop that follows, and answers whether another
+    /// process could take them.
     pub(in crate::engine) fn prepare_end(&mut self, node: &mut Parts<'_>, asker: Asker, locks: Vec<u64>) {
         let are_contested = !self.is_alone(node.facts()) || !node.transport.clients.is_empty();
         self.ending_since.get_or_insert(node.now);
@@ -42,7 +51,8 @@ impl Autopilot {
         node.requests.answer(asker, Answer::LeasesSpared(are_contested));
     }
 
-    /// Begins the handover of a serving node that leaves, or uses discovery. Returns `None` if the node can stop at once.
+    /// Begins the handover of a serving node that leaves, or uses discovery. Returns `None` if the node can
+    /// stop at once.
     pub(in crate::engine) fn begin_handover(
         &mut self,
         node: &mut Parts<'_>,
@@ -189,8 +199,8 @@ impl Autopilot {
         Some(TemporaryVoter { successor, rest, all_voters_end, has_returned_voter })
     }
 
-    /// Returns the learners, new voters and awaited voters that run, have room and do not end, as far as this node knows, and the
-    /// inheriting voters.
+    /// Returns the learners, new voters and awaited voters that run, have room and do not end, as far as this
+    /// node knows, and the inheriting voters.
     fn successors<'m>(&self, node: Facts<'_>, members: &'m Membership) -> Vec<&'m Seat> {
         // A new voter is a successor until both entries of its change are committed.
         let is_being_replaced = node.raft.may_still_be_needed();
@@ -219,7 +229,8 @@ impl Autopilot {
         successors
     }
 
-    /// Returns `true` for a silent voter if no linked one remains. It may be a successor that was promoted just before it paused.
+    /// Returns `true` for a silent voter if no linked one remains. It may be a successor that was promoted
+    /// just before it paused.
     fn is_awaited_voter(&self, node: Facts<'_>, members: &Membership, seat: &Seat) -> bool {
         let is_awaited = !has_ended(node, seat)
             && !node.transport.is_linked(&seat.id)
@@ -228,8 +239,9 @@ impl Autopilot {
         is_awaited
     }
 
-    /// Returns `true` for a voter of a minority that stays, once this node is overdue. The leader can leave the cluster to that
-    /// minority only after it has caught up. A full disk makes no difference, since a stop would lose the majority all the same.
+    /// Returns `true` for a voter of a minority that stays, once this node is overdue. The leader can leave
+    /// the cluster to that minority only after it has caught up. A full disk makes no difference, since a
+    /// stop would lose the majority all the same.
     fn is_inheriting_voter(&self, node: Facts<'_>, members: &Membership, seat: &Seat) -> bool {
         let inherits = self.notice_of(node, &node.own.id).is_some_and(|notice| notice.is_overdue)
             && self.stays(node, seat)
@@ -309,7 +321,8 @@ impl Autopilot {
 
     /// Sends the notice of this node to a member, if it is ending.
     pub(in crate::engine) fn send_handover_notice(&self, node: &mut Parts<'_>, peer: &NodeId) {
-        // The notice outlasts the handover: a leader may admit a replica that is writing its last entries, and must not promote it.
+        // The notice outlasts the handover: a leader may admit a replica that is writing its last entries,
+        // and must not promote it.
         let is_stopping = matches!(node.phase, Phase::Stopping { .. }) && self.discovery.is_some();
         let notice = match self.notice_of(node.facts(), &node.own.id) {
             Some(notice) => notice,
@@ -334,7 +347,8 @@ impl Autopilot {
         self.check_at = Some(node.now);
     }
 
-    /// Keeps a member that has ended from being admitted again by its last answer to a probe, and from being waited for.
+    /// Keeps a member that has ended from being admitted again by its last answer to a probe, and from being
+    /// waited for.
     pub(in crate::engine) fn link_down(&mut self, node: &mut Parts<'_>, peer: &NodeId) {
         if self.departures.remove(peer).is_none() {
             return;

@@ -1,4 +1,5 @@
-//! What a leader observes of the members and of the replicas that wait, for the decisions of `fleet/ranking.rs`.
+//! What a leader observes of the members and of the replicas that wait, for the decisions of
+//! `fleet/ranking.rs`.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -36,7 +37,8 @@ pub(super) struct Observations {
     membership_since: Instant,
 }
 
-/// The signs of life of a member. They count from the election of this leader, or from the admission of the member.
+/// The signs of life of a member. They count from the election of this leader, or from the admission of the
+/// member.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Liveness {
     /// When the member last answered.
@@ -146,7 +148,8 @@ impl Autopilot {
             liveness.stored = stored;
             let has_room = !node.raft.is_disk_full(&seat.id);
             mutate!(has_room, FullVoterStays => true);
-            // The time of an absence is not the fault of a disk. A member that cannot store the term sends only pings.
+            // The time of an absence is not the fault of a disk. A member that cannot store the term sends
+            // only pings.
             let is_away = seat.id != node.own.id && !node.transport.is_linked(&seat.id);
             if is_away || (has_room && keeps_up) {
                 liveness.worked_at = now;

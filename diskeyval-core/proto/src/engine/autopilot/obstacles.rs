@@ -65,8 +65,8 @@ impl Autopilot {
         let replicas = node.transport.discovery()?;
         if let Some(original) = node.transport.original() {
             return Some(Standing::Waiting(format!(
-                "two processes have the id {}, and this one is a copy of that at {original}: stop the copy, and start it with a \
-                directory of its own",
+                "two processes have the id {}, and this one is a copy of that at {original}: stop the copy, \
+                 and start it with a directory of its own",
                 node.own.id
             )));
         }
@@ -88,7 +88,9 @@ impl Autopilot {
         } else if node.raft.log().genesis().is_some() {
             return Some(Standing::Founding(NO_MAJORITY_OF_FOUNDERS.into()));
         } else if node.settings.joins {
-            "this node founds no cluster, and has found none yet: start the members, or list their addresses under this name".into()
+            "this node bootstraps no cluster, and knows none yet: start the members, or list their addresses \
+             under this name"
+                .into()
         } else if node.admission.is_reset {
             KNEW_A_CLUSTER.into()
         } else {
@@ -120,7 +122,8 @@ impl Autopilot {
     }
 }
 
-/// Returns why a replica waits for a cluster that it has met. If that goes on, the text names a replica that has data.
+/// Returns why a replica waits for a cluster that it has met. If that goes on, the text names a replica that
+/// has data.
 fn not_admitted(node: Facts<'_>, replicas: &Replicas) -> String {
     if let Some(refusal) = node.transport.version_refusal() {
         return format!("there is a cluster, and its leader has not admitted this node yet ({refusal})");
@@ -136,11 +139,12 @@ fn not_admitted(node: Facts<'_>, replicas: &Replicas) -> String {
     }
 }
 
-const NOT_ADMITTED: &str = "there is a cluster, and its leader has not admitted this node yet: that takes a majority of the voters, and \
-    a leader that reaches this replica. Start as many replicas as before; `health` at a member names the missing voters";
+const NOT_ADMITTED: &str = "there is a cluster, and its leader has not admitted this node yet: that takes a \
+    majority of the voters, and a leader that reaches this replica. Start as many replicas as before; \
+    `health` at a member names the missing voters";
 
-pub(in crate::engine) const KNEW_A_CLUSTER: &str = "this directory has known a cluster, so this node founds no other one: start the members. A new cluster \
-    takes new directories";
+pub(in crate::engine) const KNEW_A_CLUSTER: &str = "this directory has known a cluster, so this node bootstraps \
+    no other one: start the members. A new cluster takes new directories";
 
 const NO_MAJORITY_OF_FOUNDERS: &str =
-    "the cluster is being founded, which takes a majority of its first voters: keep them running";
+    "the cluster is being bootstrapped, which takes a majority of its first voters: keep them running";

@@ -7,9 +7,10 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::Server;
-use crate::requests::check_part;
+use crate::mutants::mutate;
+use crate::requests::check_bounds;
 use crate::text;
-use crate::types::{Action, ConnId, KeyRange, Level, Op, Operations};
+use crate::types::{Action, Condition, ConnId, KeyRange, Level, Op, Operations, prefix_of_appended};
 
 /// How many bytes of a key a refusal quotes.
 const MAX_QUOTED_KEY: usize = 200;
@@ -23,12 +24,8 @@ impl Server<'_> {
 
     /// Returns an error if a client may not read this range, or if a bound of the range is too long.
     pub(super) fn check_reads(&self, conn: ConnId, range: &KeyRange) -> Result<(), String> {
-        // A watch and a scan of several pages keep their range. The longest one that is useful ends right after the longest key.
-        let max_bound_bytes = self.limits.max_key + 1;
-        for bound in [Some(range.start()), range.end()].into_iter().flatten() {
-            check_part("bound of a range", bound.len(), max_bound_bytes)
-                .map_err(|refusal| refusal.to_string())?;
-        }
+        // A watch and a scan of several pages keep their range.
+        check_bounds(range.start(), range.end(), self.limits).map_err(|refusal| refusal.to_string())?;
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
         let covers_range =
             |prefix: &str| range.is_within(&KeyRange::prefix(Bytes::copy_from_slice(prefix.as_bytes())));
@@ -52,7 +49,10 @@ impl Server<'_> {
     /// Returns an error if a client may not make one of these operations.
     pub(super) fn check_writes(&self, conn: ConnId, operations: &Operations) -> Result<(), String> {
         let Some(name) = self.restricted_name(conn) else { return Ok(()) };
-        if operations.level > Level::Two {
+        let is_for_nodes = |op: Op| {
+            matches!(op.action, Action::Patch(..)) || matches!(op.condition, Some(Condition::AbsentSince(_)))
+        };
+        if operations.level > Level::Two && operations.iter().any(is_for_nodes) {
             return Err("only nodes write operations of level 3".into());
         }
         if self.transport.clients.access_of(name).any(|access| !access.read_only && access.prefix.is_empty())
@@ -60,17 +60,35 @@ impl Server<'_> {
             return Ok(());
         }
         let access = self.prefixes_to_write(conn)?;
-        let is_allowed = |op: &Op| {
-            matches!(op.action, Action::Lease(_))
-                || access.iter().any(|prefix| op.key.starts_with(prefix.as_bytes()))
-        };
-        if let Some(refused) = operations.iter().find(|op| !is_allowed(op)) {
-            // The key of a lock is not its name, so the operator needs it for the rule.
-            let key = text::escape(&refused.key[..refused.key.len().min(MAX_QUOTED_KEY)]);
-            return Err(format!(
-                "the client {name} may not write \"{key}\": it may only write keys that begin with {access:?} here"
-            ));
+        for op in operations.iter() {
+            if let Action::CheckCount { end, .. } = &op.action {
+                let counted = KeyRange::new(op.key.clone(), end.clone());
+                mutate!(counted, CountEndIsUnauthorized => KeyRange::one(op.key.clone()));
+                self.check_reads(conn, &counted)?;
+                continue;
+            }
+            // The digits of an append are not known yet, so they cannot be a part of an allowed prefix.
+            let key = if let Action::Append(..) = op.action { prefix_of_appended(&op.key) } else { &op.key };
+            let is_allowed = matches!(op.action, Action::Lease(_))
+                || access.iter().any(|prefix| key.starts_with(prefix.as_bytes()))
+                || checked_keys(&op).is_some_and(|keys| self.check_reads(conn, &keys).is_ok());
+            if !is_allowed {
+                // The key of a lock is not its name, so the operator needs it for the rule.
+                let key = text::escape(&key[..key.len().min(MAX_QUOTED_KEY)]);
+                return Err(format!(
+                    "the client {name} may not write \"{key}\": it may only write keys that begin with {access:?} here"
+                ));
+            }
         }
         Ok(())
+    }
+}
+
+/// Returns the keys that a check reads. A check without a condition is left out: it is a note of events for Redis clients.
+fn checked_keys(op: &Op) -> Option<KeyRange> {
+    match op.action {
+        Action::Check if op.condition.is_some() => Some(KeyRange::one(op.key.clone())),
+        Action::CheckNone => Some(KeyRange::prefix(op.key.clone())),
+        _ => None,
     }
 }

@@ -15,7 +15,7 @@ use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
-use crate::kv::{Machine, Scan, Usage};
+use crate::kv::{Machine, PinnedStates, Scan, Usage, pins_too_much};
 use crate::mutants::mutate;
 use crate::types::{ConnId, Instant};
 
@@ -136,9 +136,10 @@ impl KeptScans {
 
     /// Drops the pages of the oldest states while the states can keep more than `max_bytes` bytes alive besides the present one.
     pub(super) fn limit_memory(&mut self, kv: &Machine, max_bytes: usize) {
+        // There can be thousands, and this runs in each turn. So they count together.
         while let Some((_, oldest)) = self.states.first_key_value()
-            && kv.replaced_since(oldest.usage).min(self.state_bytes as u64)
-                > max_bytes.max(oldest.usage.bytes) as u64
+            && let all = (PinnedStates { oldest: oldest.usage, bytes: self.state_bytes })
+            && pins_too_much(&[all], kv.usage(), max_bytes)
         {
             for number in oldest.pages.clone() {
                 self.remove(number);

@@ -9,15 +9,15 @@
 //!    leader admits it; see `raft/reset_permission.rs` and `raft/seats.rs`.
 //!
 //! If its cluster has lost its quorum for good, the node can recover alone from the part of its files that
-//! can be verified (`wiring/recovery.rs`). `offline/recover.rs` turns the directory into that of a new cluster;
-//! after a crash halfway, the next start finds either the same damage or the complete new directory.
+//! can be verified (`wiring/recovery.rs`). `offline/recover.rs` turns the directory into that of a new
+//! cluster; after a crash halfway, the next start finds either the same damage or the complete new directory.
 //! Meanwhile the node has no links, so no leader can permit a reset. Then it opens the directory as at a
 //! start.
 
+use crate::config::Settings;
 use crate::prng::Prng;
 use crate::raft::is_reset_permission;
 use crate::transport::{Delivery, Service, Transport};
-use crate::types::Settings;
 
 /// What a node needs to continue with a new incarnation.
 #[derive(Clone, Debug, Hash)]
@@ -26,8 +26,8 @@ pub(in crate::engine) struct NextIncarnation {
     pub(in crate::engine) prng: Prng,
 }
 
-/// Takes the messages of the last turn from the transport. Returns `true` if one of them permits this damaged node to reset its
-/// storage.
+/// Takes the messages of the last turn from the transport. Returns `true` if one of them permits this damaged
+/// node to reset its storage.
 pub(in crate::engine) fn take_reset_permission(transport: &mut Transport) -> bool {
     let mut is_permitted = false;
     while let Some(delivery) = transport.next_delivery() {

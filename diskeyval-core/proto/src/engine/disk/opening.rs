@@ -2,13 +2,14 @@
 
 use alloc::boxed::Box;
 
+use crate::config::{Limits, Settings};
 use crate::engine::disk::damaged::NextIncarnation;
 use crate::io::{DiskDone, DiskError};
 use crate::kv::{Decoder, Snapshot};
 use crate::prng::Prng;
 use crate::raft::Base;
 use crate::store::{Opening, Origin};
-use crate::types::{Incarnation, Limits, OpId, Settings, StorageFault};
+use crate::types::{Incarnation, OpId, StorageFault};
 
 /// Storage that is being opened, with the state from its snapshot.
 #[derive(Clone, Debug, Hash)]

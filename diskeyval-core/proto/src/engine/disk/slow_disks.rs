@@ -1,10 +1,12 @@
-//! Notices disks that are too slow for the election timeout. This is for the status: no decision of a node depends on it.
+//! Notices disks that are too slow for the election timeout. This is for the status: no decision of a node
+//! depends on it.
 //!
-//! An election has to end within the timeout, and takes two fsyncs, one after the other: the candidate stores its term, then a voter
-//! stores its vote. A leader steps down if one fsync outlasts its adaptive election timeout.
+//! An election has to end within the timeout, and takes two fsyncs, one after the other: the candidate stores
+//! its term, then a voter stores its vote. A leader steps down if one fsync outlasts its adaptive election
+//! timeout.
 //!
-//! A node measures its own fsyncs. No message reports the fsyncs of its peers, but the time until a vote or an acknowledgement arrives
-//! includes one.
+//! A node measures its own fsyncs. No message reports the fsyncs of its peers, but the time until a vote or
+//! an acknowledgement arrives includes one.
 
 #[cfg(test)]
 mod tests;
@@ -74,7 +76,8 @@ impl DiskTimes {
     /// Measures an fsync that has completed.
     pub(in crate::engine) fn done(&mut self, op: OpId, now: Instant) {
         while let Some((sync, requested)) = self.syncs.pop_front_if(|(sync, _)| sync.0 <= op.0) {
-            // The wait for the previous fsync does not count. Nor does an fsync whose result arrives together with the previous result.
+            // The wait for the previous fsync does not count. Nor does an fsync whose result arrives together
+            // with the previous result.
             let began = requested.max(self.last_fsyncs[0].ended);
             if sync == op && (began < now || requested == now) {
                 self.last_fsyncs = [Measurement::new(began, now), self.last_fsyncs[0]];
@@ -149,7 +152,8 @@ impl DiskTimes {
         }
     }
 
-    /// Returns what is too slow for this election timeout. `leader_term` is the term in which this node leads, if it does.
+    /// Returns what is too slow for this election timeout. `leader_term` is the term in which this node
+    /// leads, if it does.
     pub(in crate::engine) fn too_slow(
         &self,
         now: Instant,

@@ -1,4 +1,5 @@
-//! What an observer has received from its member, and not used yet: entries wait for the disk, and answers for the entries before them.
+//! What an observer has received from its member, and not used yet: entries wait for the disk, and answers
+//! for the entries before them.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -42,7 +43,8 @@ impl Backlog {
         !self.entries.is_empty()
     }
 
-    /// Returns `true` if the member has skipped entries of the log, and has sent nothing that shows them to be committed.
+    /// Returns `true` if the member has skipped entries of the log, and has sent nothing that shows them to
+    /// be committed.
     pub(super) fn has_unconfirmed_tail(&self, raft: &Raft) -> bool {
         self.entries.is_empty() && self.received > raft.commit()
     }

@@ -1,5 +1,5 @@
-//! The member's side of observing. A *feed* is what a member sends to one of its observers: the entries that it has applied,
-//! or a snapshot if its log no longer has them.
+//! The member's side of observing. A *feed* is what a member sends to one of its observers: the entries that
+//! it has applied, or a snapshot if its log no longer has them.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -7,6 +7,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
+use crate::config::{Limits, Settings};
 use crate::engine::peers::peer_facts::LAG_INTERVAL;
 use crate::kv::{Encoder, Machine};
 use crate::mutants::mutate;
@@ -14,7 +15,7 @@ use crate::raft::Raft;
 use crate::snapshot::{Allowance, Frozen};
 use crate::transport::{Queued, Transport};
 use crate::types::entry::MAX_BATCH_ENTRIES;
-use crate::types::{CloseReason, ConnId, Index, Instant, Limits, Settings};
+use crate::types::{CloseReason, ConnId, Index, Instant};
 
 /// The bytes of entries or of a snapshot in one message, unless one entry is larger.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -82,7 +83,8 @@ impl Feeds {
     ) -> Option<Queued> {
         let missing = kv.applied().0.checked_sub(after.0).filter(|missing| *missing > 0)?;
         if after == Index(0) || after < raft.log().base().index {
-            // A state that this node has installed meanwhile replaces the rest. The observer finds the mix malformed.
+            // A state that this node has installed meanwhile replaces the rest. The observer finds the mix
+            // malformed.
             let encoder = Encoder::new(frozen.share(raft, kv)?);
             let last = encoder.last().index;
             self.snapshots.insert(conn, encoder);
@@ -94,8 +96,9 @@ impl Feeds {
         (!entries.is_empty()).then(|| Queued::Entries(after.next(), entries))
     }
 
-    /// Returns the next bytes of a snapshot, and whether these are the last; `None` if they have to wait for the next turn. If the
-    /// memory of the state is corrupted, the observer finds the snapshot incomplete, and asks another member.
+    /// Returns the next bytes of a snapshot, and whether these are the last; `None` if they have to wait for
+    /// the next turn. If the memory of the state is corrupted, the observer finds the snapshot incomplete,
+    /// and asks another member.
     fn next_chunk(&mut self, conn: ConnId) -> Option<(Bytes, bool)> {
         if !self.allowance.may_send_or_defer() {
             return None;

@@ -1,18 +1,21 @@
 //! The observer's side of its connection to a member.
 //!
-//! An *observer* is a node outside the membership. It connects to one member as a client does, and that member sends it the *feed*: the
-//! committed entries, or a snapshot. The observer stores and applies them, and sends its own requests through the same member.
+//! An *observer* is a node outside the membership. It connects to one member as a client does, and that
+//! member sends it the *feed*: the committed entries, or a snapshot. The observer stores and applies them,
+//! and sends its own requests through the same member.
 //!
 //! Messages are handled in two stages, so that an answer never overtakes the entries that it reflects:
 //!
-//! 1. On arrival (`subscription/arrivals.rs`), they enter the *backlog*. Entries move on into the log as fast as the disk takes them.
+//! 1. On arrival (`subscription/arrivals.rs`), they enter the *backlog*. Entries move on into the log as fast
+//!    as the disk takes them.
 //! 2. [`Subscription::advance`] handles each other message once the entries before it are applied.
 //!
-//! In each turn, `observer.rs` calls [`take_input`](Subscription::take_input) for each event of the connection, and `receive` for the
-//! first stage. At the end of the turn, it calls `advance`, and then [`keep_connected`](Subscription::keep_connected).
+//! In each turn, `observer.rs` calls [`take_input`](Subscription::take_input) for each event of the
+//! connection, and `receive` for the first stage. At the end of the turn, it calls `advance`, and then
+//! [`keep_connected`](Subscription::keep_connected).
 //!
-//! In the message `LedBy`, the member names its leader and term. It sends that after all entries that it has applied. So at the first
-//! `LedBy` that names a leader, the observer has *caught up*.
+//! In the message `LedBy`, the member names its leader and term. It sends that after all entries that it has
+//! applied. So at the first `LedBy` that names a leader, the observer has *caught up*.
 //!
 //! The submodules:
 //!
@@ -38,7 +41,7 @@ use crate::store::gate::Receipt;
 use crate::transport::client_wire::CLIENT_VERSIONS;
 use crate::transport::{ClientMessage, ClientReply};
 use crate::types::{
-    CloseReason, ClusterId, ConnId, Deadline, Description, Index, Instant, NodeId, Status, Term, Timer,
+    CloseReason, ClusterId, ConnId, Deadline, Description, Index, Instant, Level, NodeId, Status, Term, Timer,
 };
 use feed_start::FeedStart;
 pub(super) use mode::Mode;
@@ -55,11 +58,14 @@ pub(super) struct Subscription {
     pub(super) uplink: Uplink,
     /// Whether the node wants the feed, or only the member's status (`subscription/mode.rs`).
     pub(super) mode: Mode,
+    /// The highest level of entries that this program understands.
+    level: Level,
     /// What has arrived, and is not stored or handled yet.
     backlog: Backlog,
     /// Where in the log the feed begins (`subscription/feed_start.rs`).
     feed_start: FeedStart,
-    /// Set when the log has caught up with the present member. The receipt shows when those entries are durable.
+    /// Set when the log has caught up with the present member. The receipt shows when those entries are
+    /// durable.
     caught_up: Option<Receipt>,
     /// The last `LedBy` of a member.
     leader: Option<KnownLeader>,
@@ -96,11 +102,12 @@ pub(super) struct NodeParts<'e> {
 }
 
 impl Subscription {
-    pub(super) fn new(cluster: ClusterId, uplink: Uplink, mode: Mode) -> Subscription {
+    pub(super) fn new(cluster: ClusterId, uplink: Uplink, mode: Mode, level: Level) -> Subscription {
         Subscription {
             cluster,
             uplink,
             mode,
+            level,
             backlog: Backlog::default(),
             feed_start: FeedStart::default(),
             caught_up: None,
@@ -111,8 +118,8 @@ impl Subscription {
         }
     }
 
-    /// Returns the leader, if the member knows one, and the term. After a disconnect, the last known ones are still returned for
-    /// `grace`. `None` means that this observer knows neither.
+    /// Returns the leader, if the member knows one, and the term. After a disconnect, the last known ones are
+    /// still returned for `grace`. `None` means that this observer knows neither.
     pub(super) fn leader(&self, now: Instant, grace: Duration) -> Option<(Option<&NodeId>, Term)> {
         let KnownLeader { id, term, last_caught_up_at } = self.leader.as_ref()?;
         (self.caught_up.is_some() || now.since(*last_caught_up_at) < grace).then_some((id.as_ref(), *term))
@@ -132,13 +139,15 @@ impl Subscription {
         self.status.as_ref()?.status()
     }
 
-    /// Handles an event of a connection. Returns the connection if messages may have arrived on it, which `receive` then takes.
+    /// Handles an event of a connection. Returns the connection if messages may have arrived on it, which
+    /// `receive` then takes.
     pub(super) fn take_input(&mut self, input: Input, node: &mut NodeParts<'_>) -> Option<ConnId> {
         if matches!(input, Input::Opened { .. }) {
             self.choose_feed_start(node.raft);
         }
         let (cluster, after) = (self.cluster, self.wants_entries_after());
-        let hello = || ClientMessage::Observe { versions: CLIENT_VERSIONS, cluster, after };
+        let versions = (CLIENT_VERSIONS.0, self.level.client_version());
+        let hello = || ClientMessage::Observe { versions, cluster, after };
         self.uplink.take_input(input, hello, node.requests)
     }
 
@@ -150,14 +159,16 @@ impl Subscription {
         match self.backlog.store(node.raft) {
             Ok(()) => Ok(()),
             Err(LogMismatch) => {
-                // The feed does not continue the log. The connection closes, and the next one asks for an earlier start.
+                // The feed does not continue the log. The connection closes, and the next one asks for an
+                // earlier start.
                 let why = self.restart_feed_at_commit();
                 Err(why)
             }
         }
     }
 
-    /// Stores the entries and handles the messages that have waited. Returns the status of the member if that has arrived.
+    /// Stores the entries and handles the messages that have waited. Returns the status of the member if that
+    /// has arrived.
     pub(super) fn advance(&mut self, node: &mut NodeParts<'_>) -> Option<Status> {
         let stored = self.store(node);
         self.renew_last_caught_up(node.now);
@@ -174,7 +185,8 @@ impl Subscription {
         status
     }
 
-    /// Records that the observer is still caught up, if it is. [`leader`](Self::leader) counts its grace from then.
+    /// Records that the observer is still caught up, if it is. [`leader`](Self::leader) counts its grace from
+    /// then.
     fn renew_last_caught_up(&mut self, now: Instant) {
         if self.caught_up.is_some()
             && let Some(leader) = &mut self.leader
@@ -183,8 +195,8 @@ impl Subscription {
         }
     }
 
-    /// Handles each message of the backlog whose preceding entries are applied, up to the first one that breaks the protocol.
-    /// Leaves the last status that has arrived in `status`, also after such an error.
+    /// Handles each message of the backlog whose preceding entries are applied, up to the first one that
+    /// breaks the protocol. Leaves the last status that has arrived in `status`, also after such an error.
     fn handle_backlog(
         &mut self,
         conn: ConnId,
@@ -230,11 +242,12 @@ impl Subscription {
         Ok(None)
     }
 
-    /// Returns what the observer expects of its member, which sets the timeouts of the connection. `None` means that it has no
-    /// connection, and waits for its disk before it opens one.
+    /// Returns what the observer expects of its member, which sets the timeouts of the connection. `None`
+    /// means that it has no connection, and waits for its disk before it opens one.
     fn expectation(&self, requests: &PendingRequests, is_installing: bool) -> Option<Expectation> {
         if self.waits_for_disk(is_installing) {
-            // No member can help while the own disk is behind. An open connection is only checked for silence.
+            // No member can help while the own disk is behind. An open connection is only checked for
+            // silence.
             return self.uplink.is_connected().then_some(Expectation::SignOfLife);
         }
         let has_requests = requests.has_writes() || requests.has_reads();

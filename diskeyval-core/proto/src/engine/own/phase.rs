@@ -14,8 +14,8 @@ pub(in crate::engine) enum Phase {
     Opening(Box<Opener>),
     /// The normal phase, also while the node waits for a cluster or for its admission.
     Serving,
-    /// The node refuses its program, and waits until the cluster can do without it. It still votes, leads, answers local reads, and
-    /// serves remote clients and observers.
+    /// The node refuses its program, and waits until the cluster can do without it. It still votes, leads,
+    /// answers local reads, and serves remote clients and observers.
     HandingOver(Box<Ending>),
     /// Leadership is being transferred and the log is being sealed. Then the node stops.
     Stopping {

@@ -3,9 +3,10 @@
 
 use core::time::Duration;
 
+use crate::config::Settings;
 use crate::raft::Raft;
 use crate::transport::{Service, Transport};
-use crate::types::{Index, Instant, NodeId, ProgramVersion, Settings, StorageKind};
+use crate::types::{Index, Instant, NodeId, ProgramVersion, StorageKind};
 
 /// The bytes of log that a memory-only leader applies between two reports of what all members hold. A log of
 /// this size stays in the caches of a processor.

@@ -12,10 +12,11 @@
 //! This only delays applying, as a slow processor may. No rule of safety depends on it. It needs a driver that keeps every deadline.
 //! A program that drives an engine by hand may stop when no message is left, so adapters have to ask for it.
 
+use crate::config::Settings;
 use crate::kv::Machine;
 use crate::mutants::mutate;
 use crate::raft::Raft;
-use crate::types::{Index, Instant, Settings};
+use crate::types::{Index, Instant};
 
 /// A leader applies half of its unapplied log in a turn, but at least this number of entries. Smaller parts
 /// cost more in messages than they save in waiting.

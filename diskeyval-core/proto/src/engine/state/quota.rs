@@ -9,10 +9,11 @@ mod admission;
 mod choice;
 mod reports;
 
+use crate::config::Limits;
 use crate::raft::Raft;
 use crate::small::SmallMap;
 use crate::transport::Transport;
-use crate::types::{EntryId, Instant, Limits, NodeId};
+use crate::types::{EntryId, Instant, NodeId};
 pub(in crate::engine) use admission::OverQuota;
 use choice::Choice;
 use reports::PeerLimits;

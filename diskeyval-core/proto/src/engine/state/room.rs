@@ -1,9 +1,9 @@
 //! Checks whether the log and the disks have room for an entry.
 
+use crate::config::Limits;
 use crate::mutants::mutate;
 use crate::raft::Raft;
 use crate::transport::WriteRejection;
-use crate::types::Limits;
 use crate::types::entry::OVERHEAD;
 
 /// Returns an error if the log has no room for an entry that renews leases or lets keys expire. These entries may use the end of

@@ -3,14 +3,15 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::io::{Answer, DiskError, DiskOp, Effect, Input, Request};
 use crate::prng::Seed;
 use crate::store::folder::Folder;
 use crate::store::{Origin, Record};
 use crate::types::{
-    ClusterId, Config, Entry, Error, FileName, Genesis, Incarnation, Index, Instant, Membership, NodeId,
-    Payload, Refusal, Seat, Standing, StorageKind, Term, Ticket,
+    ClusterId, Entry, Error, FileName, Genesis, Incarnation, Index, Instant, Membership, NodeId, Payload,
+    Refusal, Seat, Standing, StorageKind, Term, Ticket,
 };
 
 const OWN: Incarnation = Incarnation(1);

@@ -4,10 +4,11 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use crate::config::{Config, Settings};
 use crate::engine::tests::harness::{Node, nothing};
 use crate::io::{Answer, DiskError, DiskOp, Event, Request};
 use crate::store::folder::Folder;
-use crate::types::{Config, Error, Fault, FileName, Refusal, Settings, Standing, StorageFault};
+use crate::types::{Error, Fault, FileName, Refusal, Standing, StorageFault};
 
 fn settings() -> Settings {
     let config = Config::new("n1").expect("a good name").persist("its disk").bootstrap();
@@ -283,7 +284,7 @@ fn a_snapshot_without_room_is_repeated_after_a_pause() {
 #[test]
 fn the_next_segment_keeps_pace_with_large_writes() {
     let mut settings = Settings { compact_every: 16 << 20, ..settings() };
-    settings.limits = crate::types::Limits::default();
+    settings.limits = crate::config::Limits::default();
     let mut node = Node::start(settings, Folder::default(), 1);
     let value = bytes::Bytes::from(alloc::vec![1; 1_000_000]);
     let mut longest = 0;

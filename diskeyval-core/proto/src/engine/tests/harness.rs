@@ -4,11 +4,12 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use crate::config::Settings;
 use crate::engine::Engine;
 use crate::io::{Answer, DiskError, DiskOp, Effect, Event, Input, Request};
 use crate::prng::Seed;
 use crate::store::folder::Folder;
-use crate::types::{Command, Error, Fault, Instant, Settings, Ticket};
+use crate::types::{Command, Error, Fault, Instant, Ticket};
 
 /// An engine, its directory, and its output.
 #[derive(Debug)]

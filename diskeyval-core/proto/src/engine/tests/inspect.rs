@@ -2,13 +2,14 @@
 
 use core::time::Duration;
 
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::engine::tests::harness::Node;
 use crate::io::{Event, Request};
 use crate::prng::Seed;
 use crate::store::folder::Folder;
 use crate::testkit::{self, World};
-use crate::types::{Address, Config, Index, MemberChange, NodeId};
+use crate::types::{Address, Index, MemberChange, NodeId};
 
 /// The address in the options is only the first to dial. The member may have moved since.
 #[test]

@@ -6,14 +6,12 @@ use core::mem::discriminant;
 use core::time::Duration;
 
 use crate::client::ClientEngine;
+use crate::config::{ClientConfig, Config};
 use crate::engine::Engine;
 use crate::io::{Answer, Effect, Input, Read, Request};
 use crate::prng::Seed;
 use crate::turn::Turn;
-use crate::types::{
-    Batch, ClientConfig, Command, Config, Error, Instant, KeyRange, MemberChange, Op, Position, Refusal,
-    Ticket,
-};
+use crate::types::{Batch, Command, Error, Instant, KeyRange, MemberChange, Op, Position, Refusal, Ticket};
 
 fn node() -> Engine {
     let settings = Config::new("n1").and_then(|config| config.validate()).expect("a good configuration");

@@ -4,12 +4,11 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 use core::time::Duration;
 
+use crate::config::{Config, Settings};
 use crate::engine::tests::harness::Node;
-use crate::io::{Answer, Input, Request};
+use crate::io::{Answer, Input, LockEntry, Request};
 use crate::store::folder::Folder;
-use crate::types::{
-    Action, Batch, Config, Error, Expect, Expiry, Kept, MemoryUsage, Op, Patch, Refusal, Settings,
-};
+use crate::types::{Action, Batch, Error, Expect, Expiry, Kept, MemoryUsage, Op, Patch, Refusal};
 
 const MIB: usize = 1 << 20;
 const MEMORY: usize = 16 * MIB;
@@ -160,4 +159,20 @@ fn patches_leave_a_short_replay_which_takes_many_turns() {
     applied.retain(|index| *index > 0);
     assert!((20..=128).contains(&(last - applied[0])), "{applied:?}");
     assert!(applied.is_sorted_by(|before, after| after - before <= 5), "{applied:?}");
+}
+
+#[test]
+fn the_name_of_a_lock_is_measured_before_it_is_copied_into_a_batch() {
+    let mut node = start(64 * MIB, Folder::default());
+    let mut refusal = |len| {
+        let queue = vec![b'q'; len].into();
+        let entry = LockEntry { handle: len as u64, ttl: HOUR, queue, name: "n".into(), only_if_free: false };
+        node.ask(Request::Lock(entry.into()));
+        let Some(Answer::Batched(result)) = node.answers.pop() else { panic!("it is answered") };
+        result.err()
+    };
+    assert_eq!(refusal(4080), None);
+    for len in [4081, 3 * MIB] {
+        assert_eq!(refusal(len), Some(Refusal::TooLarge { what: "key", size: len + 16, limit: 4096 }.into()));
+    }
 }

@@ -4,13 +4,14 @@ use alloc::format;
 use alloc::string::ToString;
 use core::time::Duration;
 
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::engine::tests::disk::start;
 use crate::engine::tests::harness::{Node, nothing};
 use crate::io::{Answer, DiskError, DiskOp, Event, Request};
 use crate::script::{World, run_command};
 use crate::store::folder::Folder;
-use crate::types::{Command, Config, Error, FileName, Refusal};
+use crate::types::{Command, Error, FileName, Refusal};
 
 const MIB: usize = 1 << 20;
 /// A quarter of `compactEvery`.

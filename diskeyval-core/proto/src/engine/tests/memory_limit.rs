@@ -3,10 +3,11 @@
 use alloc::format;
 use core::time::Duration;
 
+use crate::config::{Config, Limits};
 use crate::engine::tests::harness::{Node, nothing};
 use crate::io::{Answer, DiskError, DiskOp, Input, Read, Request};
 use crate::store::folder::Folder;
-use crate::types::{Command, Config, Error, FileName, Limits, MemoryUsage, Refusal};
+use crate::types::{Command, Error, FileName, MemoryUsage, Refusal};
 
 const MIB: usize = 1 << 20;
 

@@ -8,6 +8,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use proptest::prelude::*;
 
+use crate::config::{Config, Settings};
 use crate::engine::tests::harness::Node;
 use crate::identity::Identity;
 use crate::inspect::Ear;
@@ -15,8 +16,8 @@ use crate::io::{Effect, Event, Input, Origin};
 use crate::store::Record;
 use crate::store::folder::Folder;
 use crate::types::{
-    ClusterId, Command, Config, Configuration, ConnId, Entry, EntryId, Genesis, Incarnation, Index,
-    Membership, NodeId, Payload, Seat, Settings, StorageKind, Term, VoterSet, Write,
+    ClusterId, Command, Configuration, ConnId, Entry, EntryId, Genesis, Incarnation, Index, Membership,
+    NodeId, Payload, Seat, StorageKind, Term, VoterSet, Write,
 };
 
 fn id(name: &str) -> NodeId {

@@ -4,13 +4,14 @@
 use alloc::string::ToString;
 use core::time::Duration;
 
+use crate::config::{Config, Settings};
 use crate::engine::tests::harness::Node;
 use crate::io::{Answer, Request};
 use crate::raft::{Append, LeaderMessage, Received};
 use crate::store::folder::Folder;
 use crate::types::{
-    ClusterId, Config, Entry, EntryId, FileName, Genesis, Incarnation, Index, Membership, NodeId, Payload,
-    Seat, Settings, StorageKind, Term,
+    ClusterId, Entry, EntryId, FileName, Genesis, Incarnation, Index, Membership, NodeId, Payload, Seat,
+    StorageKind, Term,
 };
 
 fn id(name: &str) -> NodeId {

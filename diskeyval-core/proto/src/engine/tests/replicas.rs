@@ -16,14 +16,15 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::client::Uplink;
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::engine::parts::parts;
 use crate::io::{Answer, DiskError, DiskOp, Effect, Event, Input, Read, Request, Watched};
 use crate::prng::Seed;
 use crate::testkit::{Directory, Node, World, id};
 use crate::types::{
-    Address, Batch, Command, Config, DialError, Error, Expiry, KeyRange, Op, OpId, OpResult, Position,
-    Refusal, Standing, Status, Ticket,
+    Address, Batch, Command, DialError, Error, Expiry, KeyRange, Op, OpId, OpResult, Position, Refusal,
+    Standing, Status, Ticket,
 };
 
 const STEP: Duration = Duration::from_millis(2);
@@ -55,6 +56,8 @@ struct Fleet {
     hung: Option<(usize, Vec<(OpId, DiskOp)>)>,
     /// The node whose disk takes no more files.
     full: Option<usize>,
+    /// This node runs the release before.
+    old: Option<usize>,
     starts: u64,
     largest_send: usize,
 }
@@ -105,6 +108,7 @@ impl Fleet {
         limits.memory_bytes = self.memory_bytes;
         let mut settings = config.validate().expect("valid");
         settings.follow_memory_limit(&given);
+        settings.highest_protocol = (self.old == Some(node)).then_some(6);
         let engine = Engine::open(settings, Seed::from_u64(self.starts));
         let inbox = alloc::vec![Input::Listen { changes: true }];
         self.world.nodes[node] = Node { id: config.node_id, engine: Some(engine), inbox };
@@ -300,6 +304,24 @@ fn an_observer_reads_writes_and_reports_changes_through_the_loss_of_its_member()
         matches!(refused, Answer::Transferred(Err(Error::Refused(Refusal::NotAdmitted { .. })))),
         "{refused:?}"
     );
+}
+
+#[test]
+fn an_observer_of_the_release_before_is_told_why_once_the_cluster_appends() {
+    let mut fleet = Fleet::with_observers(1);
+    fleet.old = Some(11);
+    fleet.start();
+    fleet.until_it_is(11, &Standing::Observer);
+    let before = fleet.set(11, "1");
+    let appended = fleet.ask(10, Request::Batch(Op::append("feed/", "a").into()));
+    assert!(matches!(&appended, Answer::Batched(Ok(result)) if result.applied), "{appended:?}");
+    fleet.pass(Duration::from_secs(3));
+    assert_eq!(fleet.changes(11).last(), Some(&before));
+    let Answer::Read(Err(error)) = fleet.ask(11, Request::Get { key: "k".into(), read: Read::Linearizable })
+    else {
+        panic!("no member may serve it")
+    };
+    assert!(error.to_string().contains("speaks versions 7 to 7"), "{error}");
 }
 
 #[test]

@@ -6,6 +6,7 @@ use core::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
+use crate::config::{Config, Settings};
 use crate::engine::tests::harness::Node;
 use crate::identity::Identity;
 use crate::inspect::forge::{self, Mask};
@@ -14,8 +15,7 @@ use crate::raft::{Append, DurableMessage, Heartbeat, LeaderMessage, Outgoing, Vo
 use crate::store::folder::Folder;
 use crate::transport::wire;
 use crate::types::{
-    CloseReason, ClusterId, Config, ConnId, EntryId, FileName, Incarnation, Index, NodeId, RaftRole,
-    Settings, Term,
+    CloseReason, ClusterId, ConnId, EntryId, FileName, Incarnation, Index, NodeId, RaftRole, Term,
 };
 
 const NEWER: EntryId = EntryId { index: Index(1 << 40), term: Term(1 << 40) };

@@ -2,9 +2,10 @@
 
 use core::time::Duration;
 
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::io::{Effect, Input, Request};
-use crate::types::{Command, Config, Instant, Ticket};
+use crate::types::{Command, Instant, Ticket};
 
 #[test]
 fn a_driver_may_use_any_ticket() {

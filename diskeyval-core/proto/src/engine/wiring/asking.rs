@@ -6,6 +6,7 @@ use alloc::string::String;
 use core::time::Duration;
 
 use crate::client::Uplink;
+use crate::config::ClientAccess;
 use crate::engine::Engine;
 use crate::engine::own::Phase;
 use crate::engine::parts::parts;
@@ -13,9 +14,10 @@ use crate::engine::wiring::standing::{adapt_for_client, refusal};
 use crate::fleet::handover::Departure;
 use crate::io::{Answer, Needs, Read, Request};
 use crate::kv::BackupStream;
+use crate::mutants::mutate;
 use crate::requests::{AdminAction, PendingWatch, Wanted, check_part};
 use crate::snapshot::freeze;
-use crate::types::{Asker, ClientAccess, Error, Instant, Refusal};
+use crate::types::{Asker, Error, Instant, Refusal};
 
 /// Why an observer refuses leadership transfers and membership changes.
 const FOR_MEMBERS: &str = "this replica is an observer, and only members can do this: `status` names them";
@@ -54,13 +56,18 @@ impl Engine {
             Request::Lease { handle, ttl } => self.requests.lease(asker, handle, ttl, deadline),
             Request::EndLease { handle } => self.requests.end_lease(asker, handle, None, deadline),
             Request::Lock(entry) => {
+                if let Asker::Program(ticket) = asker {
+                    self.lock_queues.insert(ticket, entry.queue.clone());
+                }
                 self.requests.lock(asker, *entry, self.observer.uplink().map(Uplink::session_ttl), deadline)
             }
             Request::Unlock(handle, key, revision) => {
                 self.requests.end_lease(asker, handle, Some((key, revision)), deadline);
             }
             Request::Get { key, read } => self.read(asker, Wanted::Key(key), read, deadline),
-            Request::LookUp(keys, read) => self.read(asker, Wanted::Keys(keys), read, deadline),
+            Request::LookUp(keys, ranges, read) => {
+                self.read(asker, Wanted::Keys(keys, ranges), read, deadline)
+            }
             Request::View => self.requests.answer(asker, Answer::View(self.local_view())),
             // It is for positions, and for callers that heed `is_incomplete`.
             Request::ViewOf { read: Read::Local, .. } => {
@@ -157,6 +164,10 @@ impl Engine {
         }
         match request {
             Request::Get { key, .. } => Ok(check_part("key", key.len(), self.settings.limits.max_key)?),
+            // Otherwise the name would be copied into a batch first. The key has the lease, too.
+            Request::Lock(entry) => {
+                Ok(check_part("key", entry.queue.len() + 16, self.settings.limits.max_key)?)
+            }
             Request::Scan { scan, .. } => scan.check(),
             Request::TransferLeadership { .. } | Request::ChangeMembers { .. }
                 if self.observer.uplink().is_some() && !self.is_member() =>
@@ -170,6 +181,11 @@ impl Engine {
     /// Answers a local read at once, unless it could miss a key. Any other read waits for a read index.
     fn read(&mut self, asker: Asker, wanted: Wanted, read: Read, deadline: Instant) {
         match read {
+            Read::AtLeast(revision) => {
+                let is_applied = revision <= self.state.kv.applied().0;
+                mutate!(is_applied, AtLeastIsLocal => true);
+                self.read(asker, wanted, if is_applied { Read::Local } else { Read::Linearizable }, deadline);
+            }
             Read::Local if self.could_miss_key(&wanted) => {
                 let needing_cluster = Request::ViewWith { read: Read::Linearizable };
                 match self.check_request(&needing_cluster, matches!(asker, Asker::Client(_))) {
@@ -193,7 +209,7 @@ impl Engine {
             && match wanted {
                 Wanted::Key(key) => self.state.kv.get(key).is_none(),
                 Wanted::Page(scan) => scan.view().is_none(),
-                Wanted::Keys(_) | Wanted::View | Wanted::Backup => true,
+                Wanted::Keys(..) | Wanted::View | Wanted::Backup => true,
             }
     }
 
@@ -202,7 +218,9 @@ impl Engine {
         let state = &self.state;
         match wanted {
             Wanted::Key(key) => Answer::Read(Ok(state.kv.get(&key).map(|found| found.to_versioned()))),
-            Wanted::Keys(keys) => Answer::LookedUp(Ok(state.kv.look_up(&keys))),
+            Wanted::Keys(keys, ranges) => {
+                Answer::LookedUp(state.kv.look_up(&keys, &ranges).map_err(Error::from))
+            }
             Wanted::View => Answer::Viewed(Ok(self.local_view())),
             Wanted::Page(scan) => Answer::Scanned(Ok(Box::new(state.view().scan_bounded(&scan)))),
             Wanted::Backup => {

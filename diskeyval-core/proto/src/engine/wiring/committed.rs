@@ -2,10 +2,11 @@
 
 use crate::engine::Engine;
 use crate::engine::parts::parts;
+use crate::engine::peers::far_updates::contended_key;
 use crate::io::{Change, Effect, Event};
-use crate::kv::Applied;
+use crate::kv::{Applied, Decision};
 use crate::mutants::{Mutant, is, mutate};
-use crate::types::{Fault, Payload, Update};
+use crate::types::{Content, Fault, Operations, Payload, SessionId, Update, Write, WriteResult};
 
 /// What was applied in a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,6 +69,15 @@ impl Engine {
             if establishes_leader {
                 self.requests.leader_is_established();
             }
+            // Only a cluster in several places pays for this copy.
+            let operations = match &payload {
+                Payload::Write(Write { content: Content::Batch(operations), .. })
+                    if self.distances.may_have_far_peer() =>
+                {
+                    Some(operations.clone())
+                }
+                _ => None,
+            };
             match self.state.apply(index, payload, &self.raft) {
                 Applied::Nothing => {}
                 Applied::Members => self.on_members_applied(),
@@ -89,7 +99,10 @@ impl Engine {
                     }
                     self.requests.decided(session, seq, decision);
                 }
-                Applied::Batch { session, seq, decision, updates } => {
+                Applied::Batch { session, seq, mut decision, updates } => {
+                    if let (Some(operations), Decision::First(result)) = (&operations, &mut decision) {
+                        self.follow_far_updates(session, operations, &updates, result);
+                    }
                     for update in updates {
                         self.report_update(update, is_silent);
                     }
@@ -114,6 +127,29 @@ impl Engine {
         }
         self.state.quota.refresh(&self.own.id, self.now, &self.raft, &self.transport);
         advance
+    }
+
+    /// Records who has won or lost the race for a key, and advises a winner to give way to a far member (`peers/far_updates.rs`).
+    #[inline(never)]
+    fn follow_far_updates(
+        &mut self,
+        session: SessionId,
+        operations: &Operations,
+        updates: &[Update],
+        result: &mut WriteResult,
+    ) {
+        if let WriteResult::Batch(batch) = result
+            && !batch.applied
+            && let Some(owner) = self.state.kv.sessions().owner(session)
+            && let Some(distance) = self.distances.of_far_peer(&owner.node)
+            && let Some(key) = contended_key(operations, &batch.results)
+        {
+            self.far_updates.record_loss(key, session, distance, self.now);
+        }
+        let pause = self.far_updates.record_updates(session, updates, self.now);
+        if !pause.is_zero() {
+            result.advise_pause(pause);
+        }
     }
 
     /// Passes the change of a key on to watches, and to the program unless `is_silent`.

@@ -51,7 +51,7 @@ impl Engine {
                 if let Err(why) = self.raft.receive(&from, message).and_then(|()| {
                     if self.raft.has_snapshot_messages() { self.handle_snapshot_messages() } else { Ok(()) }
                 }) {
-                    self.transport.cut(&from, why);
+                    self.transport.close_after_bad_message(&from, why);
                 }
             }
             Delivery::Service(from, service, payload) => self.serve(&from, service, payload),
@@ -77,6 +77,7 @@ impl Engine {
         self.raft.link_up(peer, incarnation);
         self.disk.times.link_up(peer);
         self.slow_leaders.link_down(peer);
+        self.distances.link_down(peer);
         if self.state.kv.members().is_some_and(|members| !members.admits(peer, incarnation)) {
             self.introduce_to(peer);
         }
@@ -101,6 +102,7 @@ impl Engine {
         self.peer_facts.link_down(peer);
         self.admin.link_down(peer);
         self.slow_leaders.link_down(peer);
+        self.distances.link_down(peer);
         self.state.quota.link_down(peer);
         self.autopilot.link_down(parts!(self), peer);
         self.disk.times.link_down(peer);

@@ -235,8 +235,10 @@ impl Engine {
         if let Some(Call { asker, backup: Some(backup), deadline, .. }) =
             restoring.map(|place| self.inits.calls.remove(place))
         {
-            parts!(self)
-                .report_decision(format!("founds a cluster from a backup of revision {}", backup.revision()));
+            parts!(self).report_decision(format!(
+                "bootstraps a cluster from a backup of revision {}",
+                backup.revision()
+            ));
             self.restore(asker, *backup, 0, deadline);
         }
     }

@@ -1,10 +1,12 @@
 //! Read access for the simulator and its checkers, and the choice of timeouts for its explorer.
 
+use crate::config::Settings;
 use crate::engine::Engine;
 use crate::inspect::{Belief, Burden, Members, Told, Vitals, seats};
 use crate::prng::{Prng, Seed};
+use crate::requests::Route;
 use crate::store::Record;
-use crate::types::{Configuration, EntryId, Instant, Settings};
+use crate::types::{Configuration, EntryId, Instant};
 
 impl Engine {
     /// Opens a node that draws no times: each lies at the same point of its range, in per mille.
@@ -127,6 +129,17 @@ impl Engine {
     pub fn sent(&self) -> impl Iterator<Item = (&crate::NodeId, crate::Index, crate::Index)> {
         let sent = self.raft.followers_with_open_window().filter(|_| !self.is_over());
         sent.map(|(peer, sent)| (peer, sent, self.raft.log().last().index))
+    }
+
+    /// Returns the leader of the present term, if requests go there, and the highest index that a read waits for.
+    pub fn awaited_by_reads(&self) -> Option<(&crate::NodeId, crate::Index)> {
+        let index = self.requests.highest_read_index()?;
+        let (leader, term) = match self.requests.route()? {
+            Route::Here(term) => (&self.own.id, term),
+            Route::There(leader, term) => (leader, term),
+        };
+        let is_current = self.raft.leader() == Some(leader) && self.raft.term() == *term;
+        (is_current && self.observer.uplink().is_none()).then_some((leader, index))
     }
 
     /// Returns the handles of the leases that the node renews.

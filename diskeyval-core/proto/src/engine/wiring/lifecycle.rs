@@ -23,6 +23,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use crate::bootstrap::Bootstrap;
+use crate::config::Settings;
 use crate::engine::Engine;
 use crate::engine::autopilot::Autopilot;
 use crate::engine::clients::Clients;
@@ -47,8 +48,7 @@ use crate::snapshot::Snapshots;
 use crate::store::Opening;
 use crate::transport::Transport;
 use crate::types::{
-    Asker, CloseReason, Doubt, Error, Fault, Incarnation, Instant, Refusal, Settings, StorageFault,
-    StorageKind,
+    Asker, CloseReason, Doubt, Error, Fault, Incarnation, Instant, Refusal, StorageFault, StorageKind,
 };
 
 // Starting.
@@ -113,6 +113,9 @@ impl Engine {
             effects: VecDeque::new(),
             peer_facts: Default::default(),
             slow_leaders: Default::default(),
+            distances: Default::default(),
+            far_updates: Default::default(),
+            lock_queues: Default::default(),
             revision_ages: Default::default(),
             rosters: Default::default(),
             applying: Applying::new(settings),

@@ -17,6 +17,8 @@ use crate::types::{Error, Index, Instant, Refusal, Versioned};
 pub struct Reader {
     /// A handle on the keys of the engine. It copies none.
     keys: Keys,
+    /// The revision of these keys.
+    revision: u64,
     /// The limit of a key, in bytes.
     max_key: usize,
     /// No other node can lead before this time.
@@ -29,6 +31,7 @@ impl Reader {
     pub fn get(&self, key: &[u8], read: Read, now: impl FnOnce() -> Instant) -> Option<Option<Versioned>> {
         let is_allowed = match read {
             Read::Local => true,
+            Read::AtLeast(revision) => revision <= self.revision,
             Read::Lease => {
                 let has_lease = self.lease_until.is_some_and(|until| now() < until);
                 mutate!(has_lease, ReaderOutlivesLease => self.lease_until.is_some());
@@ -110,6 +113,7 @@ impl Engine {
         let has_applied_all = self.state.kv.applied() >= self.raft.commit();
         Some(Reader {
             keys: self.state.kv.shared_keys(),
+            revision: self.state.kv.applied().0,
             max_key: self.settings.limits.max_key,
             lease_until: if has_applied_all { self.raft.lease_until() } else { None },
         })

@@ -4,16 +4,18 @@
 //! 2. Options that the user has set stay. If the memory has fallen too far for one of them, the status says so.
 //! 3. Snapshots aim at a lowered limit of the log at once. But writes, and so renewals of leases, are refused at that size only after
 //!    the log has shrunk.
+//!
+//! Fixed limits would not do: all replicas get the same writes, so a lower limit would kill them all.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use crate::config::Limits;
+use crate::config::MIN_MEMORY;
 use crate::engine::Engine;
 use crate::engine::state::memory::ProcessLimit;
 use crate::io::{Effect, Event};
-use crate::types::Limits;
-use crate::types::config::MIN_MEMORY;
 
 impl Engine {
     /// Returns `false` if `memoryBytes` follows the limit of the process.

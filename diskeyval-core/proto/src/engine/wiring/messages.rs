@@ -92,7 +92,9 @@ impl Engine {
                 }
                 let appended = match Entry::parse(payload).map(|entry| entry.payload) {
                     Ok(Payload::Write(write)) if write.seq == seq => self.append_write(from, write),
-                    Ok(_) | Err(_) => return self.transport.cut(from, CloseReason::Malformed),
+                    Ok(_) | Err(_) => {
+                        return self.transport.close_after_bad_message(from, CloseReason::Malformed);
+                    }
                 };
                 let refused = match appended {
                     Ok(()) => return self.raft.mark_last_entry_awaited_by(from),
@@ -161,7 +163,11 @@ impl Engine {
             Service::Init(intent) => self.on_peer_intent(from, intent),
             Service::Unused => {}
             Service::EchoRequest => _ = self.transport.send_service(from, Service::Echo, &[]),
-            Service::Echo => self.slow_leaders.on_echo(from, self.now),
+            Service::Echo => {
+                if let Some(round_trip) = self.slow_leaders.on_echo(from, self.now) {
+                    self.distances.record(from, round_trip);
+                }
+            }
             Service::Complaint(complaint) => self.slow_leaders.on_complaint(parts!(self), from, complaint),
             Service::Program { version, uses_lease_reads } => {
                 self.peer_facts.record_version(from, version);
@@ -280,6 +286,16 @@ impl Engine {
             self.raft.fill_in(placeholder, write.session, operations);
         }
         self.raft.propose(Payload::Write(write)).map(drop).map_err(|_| WriteRejection::NotLeader.into())
+    }
+
+    /// Tells consensus whether [`Engine::append_write`] would take the largest write before any further entry is applied.
+    #[inline]
+    pub(in crate::engine) fn update_headroom(&mut self) {
+        let limits = &self.settings.limits;
+        let largest = limits.largest_write();
+        let has_headroom = self.raft.log().untaken_bytes() + largest <= limits.max_uncommitted
+            && self.state.quota.has_headroom(largest, &self.raft, &self.state.kv);
+        self.raft.set_headroom(has_headroom);
     }
 
     /// Sends the pending requests to the leader, or appends them to the log if this node leads.
@@ -442,6 +458,7 @@ impl Engine {
         if self.peer_facts.take_due_check(self.now) {
             self.peer_facts.report_lags(&self.raft, &mut self.transport);
             self.report_snapshot_transfers();
+            self.measure_distances();
         }
         let applied = self.state.kv.applied();
         // What a node applies before the first entry of the present leader was written earlier.
@@ -456,6 +473,19 @@ impl Engine {
             && let Some(up_to) = self.announced.report_replicated(&self.raft, &mut self.transport)
         {
             self.shorten_log(up_to);
+        }
+    }
+
+    /// Begins round trips to the linked members, if they are due or a link has had none yet.
+    #[cold]
+    fn measure_distances(&mut self) {
+        let is_due = self.distances.take_due_measurement(self.now, self.transport.traffic);
+        let members =
+            self.transport.peers().map(|peer| peer.id).filter(|id| self.raft.configuration().has_member(id));
+        let timed: Vec<NodeId> =
+            members.filter(|id| is_due || self.distances.round_trip_to(id).is_none()).cloned().collect();
+        for id in &timed {
+            self.slow_leaders.request_echo(&mut self.transport, id, self.now);
         }
     }
 

@@ -104,6 +104,8 @@ impl Engine {
         self.peer_facts = Default::default();
         self.rosters = Default::default();
         self.slow_leaders = Default::default();
+        self.distances = Default::default();
+        self.far_updates = Default::default();
         #[cfg(any(test, feature = "inspect"))]
         {
             self.disk.records_at_open = None;

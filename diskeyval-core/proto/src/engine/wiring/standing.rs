@@ -143,7 +143,12 @@ fn sick_members(engine: &Engine, reported: Option<Status>) -> Vec<(NodeId, Strin
         let trouble = status.trouble.filter(|trouble| !SlowDisks::is_trouble(trouble))?;
         Some((status.node_id.clone(), alloc::format!("{}: {trouble}", status.node_id)))
     });
-    [engine.slow_leaders.describe_for_status(engine.facts()), engine.state.quota.trouble(), reported]
+    let facts = engine.facts();
+    let leader = engine
+        .slow_leaders
+        .describe_for_status(facts)
+        .or_else(|| engine.distances.describe_far_leader(facts));
+    [engine.distances.describe_short_timeout(facts), leader, engine.state.quota.trouble(), reported]
         .into_iter()
         .flatten()
         .collect()
@@ -235,6 +240,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
         quota_bytes: engine.state.quota.in_force(),
         matched: engine.raft.is_leader().then_some(last.index),
         heard: None,
+        round_trip: None,
         version: engine.own.description.version.clone(),
         lag: lag(&engine.own.id, own_part),
         snapshot_bytes: engine.snapshots.received_bytes(),
@@ -273,6 +279,7 @@ fn status_of_members(engine: &Engine, reported: Option<&Status>) -> Vec<MemberSt
             quota_bytes: engine.state.quota.of_peer(peer.id),
             matched: progress.map(|progress| progress.matched),
             heard: progress.and_then(|progress| progress.last_contact).map(|at| engine.now.since(at)),
+            round_trip: engine.distances.round_trip_to(peer.id),
             version: engine.peer_facts.version_of(peer.id),
             lag: lag(peer.id, part(configuration, peer.id)),
             snapshot_bytes: engine.snapshots.bytes_sent_to(peer.id),

@@ -76,11 +76,14 @@ fn two_clusters_and_other_obstacles_are_listed_once() {
 fn a_replica_that_waits_gives_its_reason_once() {
     let mut status = discovering(2);
     unfounded(core::slice::from_mut(&mut status));
-    status.standing = Standing::Founding("founding takes 3 replicas".into());
-    discovery(&mut status).obstacles = vec!["founding takes 3 replicas".into()];
+    status.standing = Standing::Founding("a new cluster takes 3 replicas".into());
+    discovery(&mut status).obstacles = vec!["a new cluster takes 3 replicas".into()];
     assert_eq!(
         listed(&status),
-        ["no_quorum: no leader", "not_serving: node-2 waits for the bootstrap: founding takes 3 replicas"]
+        [
+            "no_quorum: no leader",
+            "not_serving: node-2 waits for the bootstrap: a new cluster takes 3 replicas"
+        ]
     );
     assert_eq!(tolerated_failures(&status), None);
     disconnect(&mut status, 2);
@@ -134,8 +137,8 @@ fn a_majority_on_one_machine_is_a_problem_if_the_members_have_another_machine() 
         assert_eq!(on(machines), [""; 0], "{machines:?}");
     }
     assert_eq!(on(&["a", "a", "a", "b"]).len(), 1);
-    let expected = "majority_on_machine: the machine a has 2 of 3 voters (node-1, node-3), so its loss would stop the cluster: the \
-        voters need three machines or more";
+    let expected = "majority_on_machine: the machine a has 2 of 3 voters (node-1, node-3), so its loss would \
+                    stop the cluster: the voters need three machines or more";
     assert_eq!(on(&["a", "b", "a"]), [expected]);
 }
 
@@ -144,8 +147,8 @@ fn a_hung_disk_is_listed_beside_another_trouble() {
     let mut status = node(2);
     status.latencies.slow.election_timeout = Duration::from_millis(300);
     status.latencies.slow.fsync = Some(Duration::from_secs(12));
-    let hangs = "slow_disk: node-2: an fsync takes 12000 ms on the disk of this node, which hangs: check the disk, or move this \
-        node to another machine";
+    let hangs = "slow_disk: node-2: an fsync takes 12000 ms on the disk of this node, which hangs: check the \
+                 disk, or move this node to another machine";
     status.trouble = status.latencies.slow.trouble();
     assert_eq!(listed(&status), [hangs]);
     status.trouble = Some("memory is short".into());
@@ -199,8 +202,9 @@ fn without_a_majority_the_voters_to_start_come_before_recovery() {
     disconnect(&mut status, 2);
     assert_eq!(
         remedy(&status),
-        "start as many replicas as before: 1 of the voters node-1 at 10.0.0.1:8050 and node-3 at 10.0.0.3:8050 has to start with its \
-         data, and be reachable. Only if that is impossible, recover one node (`recover`)"
+        "start as many replicas as before: 1 of the voters node-1 at 10.0.0.1:8050 and node-3 at \
+         10.0.0.3:8050 has to start with its data, and be reachable. Only if that is impossible, recover one \
+         node (`recover`)"
     );
 
     // The voters come back without their data.

@@ -45,6 +45,7 @@ fn some_member() -> impl Strategy<Value = MemberStatus> {
             machine: None,
             matched,
             heard,
+            round_trip: None,
         },
     )
 }

@@ -50,7 +50,8 @@ fn several_statuses_show_the_leader() {
                 all[2].term = Term(8);
                 all[2].role = RaftRole::Candidate;
             },
-            "there is a leader, node-1, in term 7; node-3 knows no leader; node-3 stands for election in term 8",
+            "there is a leader, node-1, in term 7; node-3 knows no leader; node-3 stands for election in \
+             term 8",
         ),
         (
             |all| {
@@ -59,8 +60,8 @@ fn several_statuses_show_the_leader() {
                     all[number].term = Term(8);
                 }
             },
-            "no leader: node-1 still leads in term 7, and the latest is 8; node-1, node-2 and node-3 reach a majority, so an \
-             election is due",
+            "no leader: node-1 still leads in term 7, and the latest is 8; node-1, node-2 and node-3 reach a \
+             majority, so an election is due",
         ),
         (
             |all| {
@@ -69,9 +70,9 @@ fn several_statuses_show_the_leader() {
                     loses(all, number, 1, REFUSED);
                 }
             },
-            "no leader: node-2 still follows node-1, the leader of term 7; node-3 still follows node-1, the leader of term 7; \
-             node-2 and node-3 reach a majority, so an election is due; node-2 and node-3 receive nothing from node-1 (connection \
-             refused); node-1 has halted: the disk has failed",
+            "no leader: node-2 still follows node-1, the leader of term 7; node-3 still follows node-1, the \
+             leader of term 7; node-2 and node-3 reach a majority, so an election is due; node-2 and node-3 \
+             receive nothing from node-1 (connection refused); node-1 has halted: the disk has failed",
         ),
     ]);
 }
@@ -87,8 +88,9 @@ fn several_statuses_show_whether_there_is_a_majority() {
                     loses(all, number, 1, trouble);
                 }
             },
-            "no leader: node-2 and node-3 reach a majority, so an election is due; node-2 (connection refused) and node-3 (no \
-             answer) receive nothing from node-1; node-1 does not take part: wal-1 is damaged",
+            "no leader: node-2 and node-3 reach a majority, so an election is due; node-2 (connection \
+             refused) and node-3 (no answer) receive nothing from node-1; node-1 does not take part: wal-1 \
+             is damaged",
         ),
         (
             |all| {
@@ -98,9 +100,9 @@ fn several_statuses_show_whether_there_is_a_majority() {
                 loses(all, 2, 3, SILENT);
                 all.truncate(2);
             },
-            "no leader: 1 of 3 members is up, and 2 are needed: node-3 would have to come back with its data; node-2 receives nothing \
-             from node-1 (connection refused); node-2 receives nothing from node-3 (no answer); node-1 does not take part: \
-             wal-1 is damaged",
+            "no leader: 1 of 3 members is up, and 2 are needed: node-3 would have to come back with its \
+             data; node-2 receives nothing from node-1 (connection refused); node-2 receives nothing from \
+             node-3 (no answer); node-1 does not take part: wal-1 is damaged",
         ),
         (
             |all| {
@@ -109,8 +111,9 @@ fn several_statuses_show_whether_there_is_a_majority() {
                 loses(all, 2, 3, SILENT);
                 all.truncate(2);
             },
-            "no leader: 1 of 3 members is up, and 2 are needed: 1 of node-1 and node-3 would have to come back with its data; \
-             node-2 receives nothing from node-3 (no answer); node-1 still reads its data",
+            "no leader: 1 of 3 members is up, and 2 are needed: 1 of node-1 and node-3 would have to come \
+             back with its data; node-2 receives nothing from node-3 (no answer); node-1 still reads its \
+             data",
         ),
         (
             |all| {
@@ -119,8 +122,9 @@ fn several_statuses_show_whether_there_is_a_majority() {
                     status.standing = Standing::Halted("the disk has failed".into());
                 }
             },
-            "no leader: 0 of 3 members are up, and 2 are needed: 2 of node-1, node-2 and node-3 would have to come back with their data; node-1 has halted: the disk has failed; node-2 has halted: the disk has failed; node-3 has halted: \
-             the disk has failed",
+            "no leader: 0 of 3 members are up, and 2 are needed: 2 of node-1, node-2 and node-3 would have \
+             to come back with their data; node-1 has halted: the disk has failed; node-2 has halted: the \
+             disk has failed; node-3 has halted: the disk has failed",
         ),
         (
             |all| {
@@ -130,9 +134,9 @@ fn several_statuses_show_whether_there_is_a_majority() {
                 all[1].incarnation = life(20);
                 all[2].standing = Standing::Waiting("empty".into());
             },
-            "no leader: 1 of 3 members is up, and 2 are needed: too few others are left that could come back with \
-             their data; node-2 waits to be admitted: another life; node-3 waits to be admitted: empty; node-2 \
-             runs as another incarnation (00000014) than the admitted one (00000002)",
+            "no leader: 1 of 3 members is up, and 2 are needed: too few others are left that could come back \
+             with their data; node-2 waits to be admitted: another life; node-3 waits to be admitted: empty; \
+             node-2 runs as another incarnation (00000014) than the admitted one (00000002)",
         ),
         (
             |all| {
@@ -143,10 +147,10 @@ fn several_statuses_show_whether_there_is_a_majority() {
                 }
                 all[1].role = RaftRole::Candidate;
             },
-            "no leader: 3 of 3 members are up, but none reaches a majority (1 at the most, itself included); node-1 and \
-             node-3 ask whether they would be elected after term 7; node-2 stands for election in term 7; node-2 and node-3 \
-             receive nothing from node-1 (no answer); node-1 and node-3 receive nothing from node-2 (no answer); node-1 and node-2 receive nothing \
-             from node-3 (no answer)",
+            "no leader: 3 of 3 members are up, but none reaches a majority (1 at the most, itself included); \
+             node-1 and node-3 ask whether they would be elected after term 7; node-2 stands for election in \
+             term 7; node-2 and node-3 receive nothing from node-1 (no answer); node-1 and node-3 receive \
+             nothing from node-2 (no answer); node-1 and node-2 receive nothing from node-3 (no answer)",
         ),
         (
             |all| {
@@ -154,8 +158,9 @@ fn several_statuses_show_whether_there_is_a_majority() {
                 all.truncate(2);
                 loses(all, 1, 3, REFUSED);
             },
-            "there is a leader, node-1, in term 7; 1 of 3 members within reach of node-1, and 2 are needed (node-2: no answer; \
-             node-3: connection refused); node-1 receives nothing from node-2 (no answer), although node-2 receives messages from node-1",
+            "there is a leader, node-1, in term 7; 1 of 3 members within reach of node-1, and 2 are needed \
+             (node-2: no answer; node-3: connection refused); node-1 receives nothing from node-2 (no \
+             answer), although node-2 receives messages from node-1",
         ),
         (
             |all| {
@@ -166,9 +171,10 @@ fn several_statuses_show_whether_there_is_a_majority() {
                 all.truncate(2);
                 all[1].standing = Standing::Halted("the disk has failed".into());
             },
-            "there is a leader, node-1, in term 7; 1 of 3 members within reach of node-1, and 2 are needed (node-2: connection \
-             refused; node-3: connection refused); 1 of 3 members is up, and 2 are needed: 1 of node-2 and node-3 would have \
-             to come back with its data; node-2 has halted: the disk has failed",
+            "there is a leader, node-1, in term 7; 1 of 3 members within reach of node-1, and 2 are needed \
+             (node-2: connection refused; node-3: connection refused); 1 of 3 members is up, and 2 are \
+             needed: 1 of node-2 and node-3 would have to come back with its data; node-2 has halted: the \
+             disk has failed",
         ),
         (
             |all| {
@@ -180,9 +186,9 @@ fn several_statuses_show_whether_there_is_a_majority() {
                 second.standing = Standing::Opening;
                 all.push(second);
             },
-            "no leader: 1 of 3 members is up, and 2 are needed: 1 of node-2 and node-3 would have to come back with its data; \
-             node-1 receives nothing from node-3 (connection refused); node-1 waits for the bootstrap: the cluster is not bootstrapped yet; \
-             waiting for X; node-2 still reads its data",
+            "no leader: 1 of 3 members is up, and 2 are needed: 1 of node-2 and node-3 would have to come \
+             back with its data; node-1 receives nothing from node-3 (connection refused); node-1 waits for \
+             the bootstrap: the cluster is not bootstrapped yet; waiting for X; node-2 still reads its data",
         ),
         (
             |all| {
@@ -191,8 +197,8 @@ fn several_statuses_show_whether_there_is_a_majority() {
                 all[1].members[2].trouble = Some("it restarted without its memory".into());
                 all.truncate(2);
             },
-            "no leader: node-1 and node-2 reach a majority, so an election is due; node-1 receives nothing from node-3 \
-             (connection refused)",
+            "no leader: node-1 and node-2 reach a majority, so an election is due; node-1 receives nothing \
+             from node-3 (connection refused)",
         ),
     ]);
 }
@@ -202,16 +208,16 @@ fn several_statuses_show_missing_connections() {
     check(&[
         (
             |all| loses(all, 2, 3, SILENT),
-            "there is a leader, node-1, in term 7; node-2 receives nothing from node-3 (no answer), although node-3 receives messages from \
-             node-2",
+            "there is a leader, node-1, in term 7; node-2 receives nothing from node-3 (no answer), although \
+             node-3 receives messages from node-2",
         ),
         (
             |all| {
                 loses(all, 2, 3, SILENT);
                 loses(all, 3, 2, SILENT);
             },
-            "there is a leader, node-1, in term 7; node-3 receives nothing from node-2 (no answer); node-2 receives nothing from \
-             node-3 (no answer)",
+            "there is a leader, node-1, in term 7; node-3 receives nothing from node-2 (no answer); node-2 \
+             receives nothing from node-3 (no answer)",
         ),
         (
             |all| {
@@ -219,8 +225,9 @@ fn several_statuses_show_missing_connections() {
                 all[2].members.remove(0);
                 all[0].members[2].linked = true;
             },
-            "there is a leader, node-1, in term 7; 1 of 3 members within reach of node-1, and 2 are needed (node-2: no answer; \
-             node-3: it receives nothing from node-1); node-1 receives nothing from node-2 (no answer), although node-2 receives messages from node-1",
+            "there is a leader, node-1, in term 7; 1 of 3 members within reach of node-1, and 2 are needed \
+             (node-2: no answer; node-3: it receives nothing from node-1); node-1 receives nothing from \
+             node-2 (no answer), although node-2 receives messages from node-1",
         ),
     ]);
 }
@@ -234,8 +241,8 @@ fn several_statuses_show_lagging_nodes_and_other_incarnations() {
                 all[2].commit_index = Index(60);
                 all[2].last_applied = Index(60);
             },
-            "there is a leader, node-1, in term 7; node-3 is 40 entries behind: it has the log up to 60, and 100 \
-             is committed",
+            "there is a leader, node-1, in term 7; node-3 is 40 entries behind: it has the log up to 60, and \
+             100 is committed",
         ),
         (
             |all| all[2].last_applied = Index(98),
@@ -243,16 +250,16 @@ fn several_statuses_show_lagging_nodes_and_other_incarnations() {
         ),
         (
             |all| all[2].state_hash = 1,
-            "at index 100 the states differ, which must never be: node-1 and node-2 against node-3; there is a leader, \
-             node-1, in term 7",
+            "at index 100 the states differ, which must never be: node-1 and node-2 against node-3; there is \
+             a leader, node-1, in term 7",
         ),
         (
             |all| {
                 all[2].incarnation = life(9);
                 all[2].standing = Standing::Waiting("its seat is bound".into());
             },
-            "there is a leader, node-1, in term 7; node-3 waits to be admitted: its seat is bound; node-3 runs as \
-             another incarnation (00000009) than the admitted one (00000003)",
+            "there is a leader, node-1, in term 7; node-3 waits to be admitted: its seat is bound; node-3 \
+             runs as another incarnation (00000009) than the admitted one (00000003)",
         ),
         (
             |all| {
@@ -280,15 +287,16 @@ fn several_statuses_show_lagging_nodes_and_other_incarnations() {
                 former.term = Term(9);
                 all.push(former);
             },
-            "node-3 is the id of several incarnations: 00000003 and 00000009; there is a leader, node-1, in term 7",
+            "node-3 is the id of several incarnations: 00000003 and 00000009; there is a leader, node-1, in \
+             term 7",
         ),
         (
             |all| {
                 all[2].cluster_id = Some(ClusterId(6));
             },
             "these are separate clusters, which refuse each other; the rest is about the first: \
-             00000000000000000000000000000005 (node-1, node-2), 00000000000000000000000000000006 (node-3); there is a leader, \
-             node-1, in term 7",
+             00000000000000000000000000000005 (node-1, node-2), 00000000000000000000000000000006 (node-3); \
+             there is a leader, node-1, in term 7",
         ),
     ]);
 }
@@ -318,7 +326,8 @@ fn while_the_voters_change_the_old_and_the_new_ones_need_a_majority_each() {
                 loses(all, number, 1, REFUSED);
             }
         },
-        "no leader: 1 of 2 members is up, and 2 are needed: too few others are left that could come back with their data; node-2 \
-         and node-3 receive nothing from node-1 (connection refused); node-1 does not take part: wal-1 is damaged",
+        "no leader: 1 of 2 members is up, and 2 are needed: too few others are left that could come back \
+         with their data; node-2 and node-3 receive nothing from node-1 (connection refused); node-1 does \
+         not take part: wal-1 is damaged",
     )]);
 }

@@ -1,8 +1,12 @@
-//! What counts as progress of a successor. A slow one keeps the ending voters running, and a stuck one does not.
+//! What counts as progress of a successor. A slow one keeps the ending voters running, and a stuck one does
+//! not.
 //!
-//! A member catches up in rounds: each ends when it has what the leader had at the beginning. Everything that it receives or stores in
-//! its first rounds is progress. A *setback* is a catch-up that breaks off. After several, a member has to get further
-//! than any before.
+//! A member catches up in rounds: each ends when it has what the leader had at the beginning. Everything that
+//! it receives or stores in its first rounds is progress. A *setback* is a catch-up that breaks off. After
+//! several, a member has to get further than any before.
+//!
+//! What a member still lacks is no measure of progress: under steady writes, that grows while a large state
+//! arrives.
 
 use core::time::Duration;
 
@@ -35,7 +39,8 @@ struct CatchUp {
     round_goal: Index,
     /// The number of completed rounds.
     rounds: u8,
-    /// The number of setbacks before this catch-up began. Catch-ups that break off side by side are one setback.
+    /// The number of setbacks before this catch-up began. Catch-ups that break off side by side are one
+    /// setback.
     setbacks: usize,
 }
 
@@ -50,9 +55,9 @@ pub(crate) struct CatchUps {
 }
 
 impl CatchUps {
-    /// Records what the leader sees now, and returns `true` if a member has made progress since the last call. `last`
-    /// is the last entry of the leader. A lag that is shorter than `min_lag` does not count, since every member has
-    /// short lags.
+    /// Records what the leader sees now, and returns `true` if a member has made progress since the last
+    /// call. `last` is the last entry of the leader. A lag that is shorter than `min_lag` does not count,
+    /// since every member has short lags.
     pub(crate) fn advance(
         &mut self,
         seen: SmallMap<NodeId, ProgressSample>,
@@ -100,7 +105,8 @@ impl CatchUps {
 mod tests {
     use super::*;
 
-    /// Returns the last of 1000 steps with progress. Each has the number of the successor, its last entry, its bytes and its reports.
+    /// Returns the last of 1000 steps with progress. Each has the number of the successor, its last entry,
+    /// its bytes and its reports.
     fn last_progress(at: fn(u32) -> [u32; 4]) -> Option<u32> {
         let mut all = CatchUps::default();
         let moves = |step: &u32| {

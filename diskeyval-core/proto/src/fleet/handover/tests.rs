@@ -10,8 +10,8 @@ fn temporary(successor: Successor, rest: Rest) -> Situation {
     }
 }
 
-/// Returns when a handover announces itself, becomes overdue, and stops. All times are in tenths of a second, and the run ends
-/// after 200 s. `situation` is `None` while the process stands still.
+/// Returns when a handover announces itself, becomes overdue, and stops. All times are in tenths of a second,
+/// and the run ends after 200 s. `situation` is `None` while the process stands still.
 fn steps_of(
     mut handover: Handover,
     progress_until: u32,

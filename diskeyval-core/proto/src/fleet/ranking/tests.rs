@@ -13,9 +13,10 @@ fn profile(marks: &str) -> Profile {
     }
 }
 
-/// Capitals are voters, and the first one leads. After the id, a digit is the zone and a letter the machine. `%` is temporary, `*` is
-/// new, `^` has priority, `?` is silent, `#` is unfit, `<` lags, `~` is catching up, and `-` is absent.
-/// `.` is ending, `,` has just begun to end, `:` is overdue, and `!` is leaving. Newcomers follow a `|`.
+/// Capitals are voters, and the first one leads. After the id, a digit is the zone and a letter the machine.
+/// `%` is temporary, `*` is new, `^` has priority, `?` is silent, `#` is unfit, `<` lags, `~` is catching up,
+/// and `-` is absent. `.` is ending, `,` has just begun to end, `:` is overdue, and `!` is leaving. Newcomers
+/// follow a `|`.
 pub(in crate::fleet) fn roles(text: &str) -> Roles {
     let (members, newcomers) = text.split_once('|').unwrap_or((text, ""));
     let observed = |(index, word): (usize, &str)| {

@@ -1,6 +1,8 @@
-//! When each address is probed. Only a few replicas need to know all others at once, so the probes of a fleet grow linearly.
+//! When each address is probed. Only a few replicas need to know all others at once, so the probes of a fleet
+//! grow linearly.
 //!
-//! A search that goes on slows down: handshakes are expensive, and overload may be the reason why nobody answers.
+//! A search that goes on slows down: handshakes are expensive, and overload may be the reason why nobody
+//! answers.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -12,8 +14,8 @@ use crate::mutants::{Mutant, is, mutate};
 use crate::small::SmallSort;
 use crate::types::{Address, ClusterId, DialId, Instant, NodeId};
 
-/// The number of addresses at which a starting node looks for a cluster at once. A silent address counts for half an
-/// interval.
+/// The number of addresses at which a starting node looks for a cluster at once. A silent address counts for
+/// half an interval.
 const FIRST_PROBES: usize = 4;
 
 /// How much a node needs to know about the replicas to which it has no link.
@@ -24,7 +26,8 @@ pub(crate) enum Pace {
     All,
     /// As [`Calm`](Pace::Calm), and each address without an answer in each interval: it leads a full cluster.
     Leading,
-    /// As [`Searching`](Pace::Searching), and each address without an answer in each interval: it is a member that reaches no majority.
+    /// As [`Searching`](Pace::Searching), and each address without an answer in each interval: it is a member
+    /// that reaches no majority.
     Isolated,
     /// Four addresses in each interval: it looks for a member or a leader.
     Searching,
@@ -54,15 +57,16 @@ impl Schedule {
     }
 }
 
-/// Returns the sort key of an address for a process. The replicas of a fleet take the addresses in different orders.
+/// Returns the sort key of an address for a process. The replicas of a fleet take the addresses in different
+/// orders.
 pub(crate) fn order(address: &Address, boot: u128) -> u64 {
     let seed = u64::try_from(boot >> 64).unwrap_or(0);
     xxh3_64_with_seed(address.host().as_bytes(), seed ^ u64::from(address.port()))
 }
 
 impl Replicas {
-    /// Returns by which factor probes are repeated later than at first. It doubles every two intervals, until all addresses together
-    /// get four probes in an interval.
+    /// Returns by which factor probes are repeated later than at first. It doubles every two intervals, until
+    /// all addresses together get four probes in an interval.
     fn slowdown(&self, now: Instant) -> u32 {
         let max_factor = u32::try_from(self.targets.len() / FIRST_PROBES).unwrap_or(1).max(1);
         if matches!(self.schedule.pace, Pace::All | Pace::Calm) || max_factor == 1 {
@@ -75,8 +79,8 @@ impl Replicas {
         max_factor.min(1 << doublings.min(8))
     }
 
-    /// Restarts the search after a member has probed this node, unless an address has already answered as part of that
-    /// cluster. Addresses at which that member has answered otherwise are probed again.
+    /// Restarts the search after a member has probed this node, unless an address has already answered as
+    /// part of that cluster. Addresses at which that member has answered otherwise are probed again.
     pub(crate) fn on_probe_from_member(&mut self, id: &NodeId, cluster: ClusterId, now: Instant) {
         if self.answered().any(|(_, replica)| replica.probe.cluster() == Some(cluster)) {
             return;
@@ -110,8 +114,8 @@ impl Replicas {
         (!self.targets.is_empty()).then_some(self.schedule.next_at)
     }
 
-    /// Begins the probes that are due, and returns them. `is_known` is `true` for a process that needs no probe: this
-    /// node, or a linked member.
+    /// Begins the probes that are due, and returns them. `is_known` is `true` for a process that needs no
+    /// probe: this node, or a linked member.
     pub(crate) fn begin_probes(
         &mut self,
         now: Instant,
@@ -206,8 +210,8 @@ impl Replicas {
         probes
     }
 
-    /// Ends the probes that have timed out, and records which addresses need none. Returns the addresses whose id
-    /// answers as several processes.
+    /// Ends the probes that have timed out, and records which addresses need none. Returns the addresses
+    /// whose id answers as several processes.
     fn refresh_targets(&mut self, now: Instant, is_known: impl Fn(&Replica) -> bool) -> Vec<Address> {
         let has_duplicate_id = |replica: &Replica| {
             self.answered().any(|(_, other)| other.id == replica.id && other.probe.boot != replica.probe.boot)

@@ -24,7 +24,8 @@ pub(in crate::fleet) fn probe(boot: u128, state: ReplicaState) -> Probe {
     Probe { cluster_name: "c".into(), incarnation: Incarnation(1), boot, storage: StorageKind::Memory, state }
 }
 
-/// Begins the probes that are due in a second. The address of each number is answered with an id and a probe, and others refuse.
+/// Begins the probes that are due in a second. The address of each number is answered with an id and a probe,
+/// and others refuse.
 pub(in crate::fleet) fn answer_with(replicas: &mut Replicas, second: u32, running: &[(usize, &str, Probe)]) {
     for (dial, to) in replicas.begin_probes(at(second), (7, &mut 0), |_| false) {
         let found = running.iter().find(|(nth, ..)| address(*nth) == to);
@@ -39,7 +40,8 @@ fn answer(address: &Address) -> Result<(NodeId, Probe, Introduction), String> {
     Ok((NodeId::new(&address.host().replace('.', "-")).expect("a name"), said, Introduction::default()))
 }
 
-/// Probes during `seconds`, and returns the number of probes. The addresses up to `running` answer, as members of the cluster 1.
+/// Probes during `seconds`, and returns the number of probes. The addresses up to `running` answer, as
+/// members of the cluster 1.
 fn run(replicas: &mut Replicas, seconds: core::ops::Range<u32>, running: usize) -> u64 {
     let mut dials = 0;
     for step in seconds.start * 20..seconds.end * 20 {

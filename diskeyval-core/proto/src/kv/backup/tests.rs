@@ -61,6 +61,56 @@ fn the_verifier_agrees_with_the_reader() {
     }
 }
 
+/// Returns the pairs with a prefix at a time of day, and how many have expired.
+fn pairs(bytes: &[u8], prefix: &str, now: Duration) -> Result<(Vec<BackupPair>, usize), BadBackup> {
+    let (mut reader, mut pairs) = (BackupPairs::new(KeyRange::prefix(prefix.as_bytes()), now), Vec::new());
+    for chunk in bytes.chunks(7) {
+        pairs.extend(reader.push(chunk)?);
+    }
+    Ok((pairs, reader.finish()?))
+}
+
+#[test]
+fn streamed_pairs_are_those_of_the_whole_backup() {
+    let times =
+        [0, 9_000, 9_001, 9_002, 49_000, 49_001, 200_000].map(|after| DATE + Duration::from_millis(after));
+    for (snapshot, date) in [(state([]), Some(DATE)), (expiring(), None), (expiring(), Some(DATE))] {
+        let bytes = bytes_of(BackupStream::new(snapshot).frozen_at(1_000), date);
+        let whole = read(&bytes).expect("a backup");
+        for now in times.into_iter().chain([DATE - SECOND]) {
+            for prefix in ["", "10", "leased", "none"] {
+                let of = |view: View| -> Vec<BackupPair> {
+                    let wanted = view.iter().filter(|(key, _)| key.starts_with(prefix.as_bytes()));
+                    let pair = |(key, found): (&Bytes, &crate::Versioned)| BackupPair {
+                        key: key.clone(),
+                        value: found.value.clone(),
+                        ttl: view.expires_in(key),
+                        has_lease: view.has_lease(key),
+                    };
+                    wanted.map(pair).collect()
+                };
+                let alive = of(whole.clone().as_of(now).view());
+                let expired = of(whole.view()).len() - alive.len();
+                assert_eq!(pairs(&bytes, prefix, now), Ok((alive, expired)), "{prefix:?} at {now:?}");
+            }
+        }
+    }
+}
+
+/// With a right checksum, only the order, the leases and the hash of the state show the change.
+#[test]
+fn streaming_refuses_what_the_reader_refuses() {
+    let whole = bytes_of(BackupStream::new(expiring()), None);
+    let content = &whole[..whole.len() - size_of::<u128>()];
+    for (offset, bit) in (0..content.len()).flat_map(|offset| [1, 4, 64].map(|bit| (offset, bit))) {
+        let mut changed = content.to_vec();
+        changed[offset] ^= bit;
+        changed.extend(xxhash_rust::xxh3::xxh3_128(&changed).to_le_bytes());
+        assert_eq!(pairs(&changed, "stays", DATE).err(), read(&changed).err(), "{offset}");
+        assert_eq!(pairs(&whole[..offset], "", DATE).err(), read(&whole[..offset]).err(), "{offset}");
+    }
+}
+
 #[test]
 fn the_error_names_the_byte() {
     for date in [None, Some(DATE)] {

@@ -26,7 +26,7 @@ impl Journal {
         let Some(results) = results_if_executed_at(self.last_index, operations, decision) else { return };
         let notes = operations.iter().take_while(is_note).count();
         let mut has_revoked = false;
-        for (position, (op, result)) in operations.iter().zip(results).enumerate() {
+        for (position, (op, result)) in operations.iter_at(self.last_index.0).zip(results).enumerate() {
             has_revoked |= matches!(op.action, Action::Lease(LeaseAction::Revoke(_)));
             let kind = match effect(&op.action, result) {
                 _ if position < notes => StepKind::Note,
@@ -34,7 +34,11 @@ impl Journal {
                 None if notes > 0 => StepKind::Nothing,
                 None => continue,
             };
-            self.push(&op.key, if let Action::Set(value, _) = &op.action { value } else { &[] }, kind);
+            self.push(
+                &op.key,
+                if let Action::Set(value, _) | Action::Append(value, _) = &op.action { value } else { &[] },
+                kind,
+            );
         }
         if has_revoked {
             self.record_revoked_keys(operations, results, updates);
@@ -44,7 +48,7 @@ impl Journal {
     /// Adds a step for each key that went with a revoked lease. Only the updates name these keys, among those that a `Delete` has removed.
     fn record_revoked_keys(&mut self, operations: &Operations, results: &[OpResult], updates: &[Update]) {
         let mut last_steps = BTreeMap::new();
-        for (op, result) in operations.iter().zip(results) {
+        for (op, result) in operations.iter_at(self.last_index.0).zip(results) {
             if let Some(kind) = effect(&op.action, result) {
                 last_steps.insert(op.key, kind);
             }
@@ -90,7 +94,7 @@ fn is_note(op: &Op) -> bool {
 fn effect(action: &Action, result: &OpResult) -> Option<StepKind> {
     let expires = |expiry: &Expiry| matches!(expiry, Expiry::After(_) | Expiry::Lease(_));
     match (action, result) {
-        (Action::Set(_, expiry) | Action::Patch(_, expiry), OpResult::Set) => {
+        (Action::Set(_, expiry) | Action::Patch(_, expiry) | Action::Append(_, expiry), OpResult::Set) => {
             Some(StepKind::Set { expires: expires(expiry) })
         }
         (Action::Add { .. }, OpResult::Value(_)) => Some(StepKind::Incremented),

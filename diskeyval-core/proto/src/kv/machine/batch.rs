@@ -10,15 +10,18 @@ use super::{Applied, Decision, Machine, copy_pair, decision};
 use crate::kv::answers::Verdict;
 use crate::kv::expiries::KeyExpiry;
 use crate::kv::pairs::PreviousValue;
-use crate::mutants::mutate;
+use crate::mutants::{Mutant, is, mutate};
 use crate::types::{
     Action, BatchResult, Cause, ClientWrite, Condition, Content, Expect, Expiry, LeaseAction, LeaseId, Op,
-    OpResult, Operations, PREFETCH_BATCH, PreviousEnd, SessionId, Update, Versioned, WriteResult, compact,
-    counter, millis,
+    OpResult, Operations, PREFETCH_BATCH, PreviousEnd, SessionId, Update, Versioned, WriteResult,
+    appended_from, compact, counter, millis,
 };
 
 /// The size of the longest value that is returned with a result. Thousands of answers can wait at once.
 const MAX_READ_BACK_BYTES: usize = 64 << 10;
+
+/// The size of the longest value that is stored again for each change of its expiry within one batch.
+const MAX_REWRITTEN_BYTES: usize = 16 << 10;
 
 /// Returns a copy of a key, with a value that is no part of the batch. A long value is not copied: a batch can name a thousand.
 fn copy_unless_long(key: &[u8], value: Bytes) -> (Bytes, Bytes) {
@@ -99,7 +102,7 @@ impl Machine {
         let decision = decision(verdict, || {
             let result =
                 self.execute_once(revision, operations.client.as_deref(), |machine| {
-                    match operations.plain_set() {
+                    match operations.plain_set(revision, |key| machine.revision_in_the_way(key).is_none()) {
                         Some(set) => {
                             (_, update) = machine.execute(revision, set, buffer);
                             WriteResult::OneSet(revision)
@@ -149,6 +152,9 @@ impl Machine {
             | Verdict::Stale
             | Verdict::NoSession
             | Verdict::TooFar => BatchResult::new(revision, false, Vec::new()).into(),
+            Verdict::Applied(WriteResult::OneSet(_)) if is(Mutant::RetryNamesOwnRevision) => {
+                WriteResult::OneSet(revision)
+            }
             Verdict::Applied(first) => first,
         }
     }
@@ -188,6 +194,14 @@ impl Machine {
         self.map.with_prefix(prefix).next().map(|pair| pair.found().revision)
     }
 
+    /// Returns the revision of a stored key that an appended key would not sort after.
+    ///
+    /// Revisions start again in a cluster that has imported the keys of another. A cursor would miss a key that sorts before those.
+    fn revision_in_the_way(&self, appended: &Bytes) -> Option<u64> {
+        let later = appended_from(appended.clone());
+        self.map.range(appended, later.end().map(|end| &end[..])).next().map(|pair| pair.found().revision)
+    }
+
     /// Carries out a batch. Returns its result, and an update for each key that it has changed.
     fn execute_batch(&mut self, revision: u64, operations: &Operations) -> (BatchResult, Vec<Update>) {
         let totals_before = (self.map_hash, self.pair_bytes, self.large_pairs, self.lock_bytes);
@@ -200,7 +214,7 @@ impl Machine {
         };
         let mut results = Vec::with_capacity(operations.len());
         let mut skips_rest = false;
-        let ops: Vec<Op> = operations.iter().collect();
+        let ops: Vec<Op> = operations.iter_at(revision).collect();
         // Cloning the expiries makes the next changes slower. Nodes write several operations for leases only in batches that are never undone.
         let may_undo = ops.len() > 1 && !operations.independent;
         let has_lease = may_undo && ops.iter().any(|op| matches!(op.action, Action::Lease(_)));
@@ -248,7 +262,8 @@ impl Machine {
     /// Executes one operation, and adds what it changes to `changes`.
     fn execute_op(&mut self, revision: u64, op: &Op, changes: &mut Changes) -> OpResult {
         let Op { key, action, condition, .. } = op;
-        let is_plain = condition.is_none() && matches!(action, Action::Set(..) | Action::Delete);
+        let is_plain =
+            condition.is_none() && matches!(action, Action::Set(..) | Action::Delete | Action::Append(..));
         let current = if is_plain { None } else { self.map.find(key) };
         let mismatch = || OpResult::Mismatch { actual: current.map(|current| current.revision) };
         if let Some(condition) = condition
@@ -268,6 +283,19 @@ impl Machine {
             Action::CheckNone => {
                 let first = self.first_revision_with_prefix(key);
                 return first.map_or(OpResult::Matched, |_| OpResult::Mismatch { actual: first });
+            }
+            Action::CheckCount { end, within: (least, most) } => {
+                let count = self.map.count(key, end.as_deref()) as u64;
+                if (*least..=*most).contains(&count) {
+                    return OpResult::Matched;
+                }
+                return OpResult::OutOfRange { value: count.cast_signed() };
+            }
+            Action::Append(value, expiry) => {
+                if let Some(revision) = self.revision_in_the_way(key) {
+                    return OpResult::Mismatch { actual: Some(revision) };
+                }
+                (value.clone(), *expiry, OpResult::Set, Cause::Set)
             }
             Action::Lease(action) => return self.execute_lease(revision, *action, changes),
             Action::Delete => {
@@ -303,20 +331,27 @@ impl Machine {
                 (sum.to_string().into(), Expiry::Keep, OpResult::Value(sum), Cause::Added)
             }
         };
+        // The pair stays as this batch has written it. Otherwise a few kilobytes of operations would hash gigabytes.
+        let is_rewrite = value.len() > MAX_REWRITTEN_BYTES
+            && cause == Cause::Expiry
+            && current.is_some_and(|current| current.revision == revision);
         let previous_expiry = match self.set_expiry(key, expiry, changes.client) {
             Ok(previous) => previous,
             Err(why) => return why,
         };
         // A copy: the memory of the batch would be held as long as one of its keys.
-        let (key, value) = if matches!(action, Action::Set(..)) {
+        let (key, value) = if matches!(action, Action::Set(..) | Action::Append(..)) {
             copy_pair(key, &value)
         } else {
             copy_unless_long(key, value)
         };
-        changes.record(
-            self.put(key, Versioned { value, revision }, cause, previous_expiry.into(), None),
-            previous_expiry,
-        );
+        let (new, previous_end) = (Versioned { value, revision }, previous_expiry.into());
+        let update = if is_rewrite {
+            Update { key, value: Some(new.value.clone()), revision, previous: Some(new), cause, previous_end }
+        } else {
+            self.put(key, new, cause, previous_end, None)
+        };
+        changes.record(update, previous_expiry);
         result
     }
 
@@ -405,7 +440,7 @@ mod tests {
     use super::super::tests::{bytes, founded, run};
     use super::*;
     use crate::kv::{CLIENT_WINDOW, Decision};
-    use crate::types::{Batch, ClientKey, ClientNumber, Command, Kept, Level, Outcome, Patch};
+    use crate::types::{Batch, ClientKey, ClientNumber, Command, Kept, KeyRange, Level, Outcome, Patch};
 
     fn carried_out(machine: &mut Machine, seq: u64, batch: impl Into<Batch>) -> (BatchResult, Vec<Update>) {
         let operations = batch.into().into_operations().expect("no mistake");
@@ -419,6 +454,20 @@ mod tests {
         let text = |bytes: &[u8]| &*alloc::string::String::from_utf8(bytes.to_vec()).expect("text").leak();
         let pairs = machine.map().iter().map(|pair| pair.to_owned());
         pairs.map(|(key, found)| (text(&key), text(&found.value), found.revision)).collect()
+    }
+
+    #[test]
+    fn a_long_value_is_hashed_once_however_often_a_batch_changes_its_expiry() {
+        let after = |ops: Vec<Op>| {
+            let mut machine = founded();
+            _ = carried_out(&mut machine, 1, Op::set("k", alloc::vec![7; 100_000]));
+            let updates = carried_out(&mut machine, 2, ops).1;
+            (machine.touched(), (machine.map_hash(), machine.bytes(), machine.expiries().get(b"k"), updates))
+        };
+        let expire = |seconds| Op::expire("k", core::time::Duration::from_secs(seconds));
+        assert!(after((1..=1000).map(expire).collect()) == after([expire(1000)].into()));
+        let failing = [expire(1), expire(2), Op::check("k", Expect::Absent)];
+        assert!(after(failing.clone().into()).1 == after(failing[2..].into()).1, "all is undone");
     }
 
     #[test]
@@ -538,6 +587,37 @@ mod tests {
         assert_eq!(free(&mut machine, 2), OpResult::Matched);
         run(&mut machine, 3, Command::Set { key: bytes("a/b"), value: bytes("1") });
         assert_eq!(free(&mut machine, 4), OpResult::Mismatch { actual: Some(5) });
+    }
+
+    #[test]
+    fn a_count_sees_the_operations_before_it_and_not_the_end_of_its_range() {
+        let mut machine = founded();
+        let count = |within| Op::check_count(KeyRange::between("b", "d"), within);
+        let ops = [Op::set("a", ""), Op::set("b", ""), Op::set("c", ""), Op::set("d", ""), count(2..=2)];
+        assert!(carried_out(&mut machine, 1, ops).0.applied);
+        for (seq, within) in [(2, 0..=1), (3, 3..=u64::MAX)] {
+            let batch = Batch::from([count(within), Op::delete("a")]).independent();
+            let results = carried_out(&mut machine, seq, batch).0.results;
+            assert_eq!(results, [OpResult::OutOfRange { value: 2 }, OpResult::Skipped]);
+        }
+        assert!(machine.level() == Level::Four && machine.view().is_of_level_three());
+    }
+
+    #[test]
+    fn appends_are_named_by_their_commit_and_never_sort_before_a_stored_one() {
+        let mut machine = founded();
+        let ops = || [Op::append("f/", "a"), Op::set("f/cursor", ""), Op::append("f/", "b")];
+        let growth =
+            machine.growth(&Content::Batch(Batch::from(ops()).into_operations().expect("no mistake")));
+        let (result, _) = carried_out(&mut machine, 1, ops());
+        let names = ["f/00000000000000030000", "f/00000000000000030001"];
+        assert_eq!(keys(&machine), [(names[0], "a", 3), (names[1], "b", 3), ("f/cursor", "", 3)]);
+        assert_eq!((result.appended("f/", 1), growth.pairs), (bytes(names[1]), machine.bytes()));
+
+        _ = carried_out(&mut machine, 2, Op::set("f/00000000000000060000", "imported"));
+        let in_the_way = OpResult::Mismatch { actual: Some(4) };
+        let results = [3, 4, 5].map(|seq| carried_out(&mut machine, seq, Op::append("f/", "c")).0.results[0]);
+        assert_eq!(results, [in_the_way, in_the_way, OpResult::Set]);
     }
 
     /// It never has the revision of a batch without effect.

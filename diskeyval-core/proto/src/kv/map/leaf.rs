@@ -11,6 +11,8 @@
 //!
 //! The *suffix* is the key without the prefix that all keys of the leaf share. `number` and `bytes` are the
 //! value ([`Slot::Packed`]): for the keys of programs, the revision and the bytes that were written.
+//!
+//! Packing halves the memory of a small pair. In return, a write beside a frozen state copies its whole leaf.
 
 use alloc::vec::Vec;
 use core::{mem, ptr};

@@ -7,6 +7,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::*;
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::engine::tests::harness::Node;
 use crate::io::{Answer, Effect, Input, Request};
@@ -14,9 +15,7 @@ use crate::kv::View;
 use crate::store::folder::Folder;
 use crate::store::{Origin, Record, Storage};
 use crate::testkit::id;
-use crate::types::{
-    Command, Config, Entry, FileName, Index, Instant, Owner, Seat, StorageKind, Term, Ticket, Write,
-};
+use crate::types::{Command, Entry, FileName, Index, Instant, Owner, Seat, StorageKind, Term, Ticket, Write};
 
 mod given_up;
 mod looked_into;

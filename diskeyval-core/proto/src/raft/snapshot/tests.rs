@@ -2,9 +2,10 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::*;
+use crate::config::Config;
 use crate::prng::{Prng, Seed};
 use crate::raft::{Append, Outgoing, Received};
-use crate::types::{Config, Entry, Instant, Payload, Term};
+use crate::types::{Entry, Instant, Payload, Term};
 
 fn id(name: &str) -> NodeId {
     NodeId::new(name).expect("a good name")

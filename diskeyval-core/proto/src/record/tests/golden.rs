@@ -81,9 +81,10 @@ fn inputs() -> Vec<Input> {
     let chained =
         Batch::from(Op::set("k", "v")).with_placeholder(crate::types::Placeholder::Predecessor(link));
     let backup = Box::new(crate::internal::fixtures::empty_backup(crate::types::Term(3)));
+    let query = crate::types::RangeQuery { range: KeyRange::prefix("f/"), reversed: true, limit: 3 };
     let further = [
         Input::Memory(usage),
-        ask((99, Request::LookUp(vec!["k".into()], read))),
+        ask((99, Request::LookUp(vec!["k".into()], Vec::new(), read))),
         ask((100, Request::Lock(entry.into()))),
         ask((101, Request::Unlock(5, "k".into(), 6))),
         ask((102, Request::Batch(chained))),
@@ -95,6 +96,11 @@ fn inputs() -> Vec<Input> {
         Input::MemoryLimit(8),
         ask((105, Request::Init)),
         ask((106, Request::InitFrom { backup })),
+        ask((107, Request::LookUp(Vec::new(), vec![query], Read::AtLeast(9)))),
+        ask((
+            108,
+            Request::Batch([Op::check_count(KeyRange::prefix("f/"), 0..=9), Op::append("f/", "v")].into()),
+        )),
     ];
     others.into_iter().chain((1..).zip(requests).map(ask)).chain(dropped).chain(further).collect()
 }

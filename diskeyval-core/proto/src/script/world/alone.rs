@@ -67,6 +67,9 @@ impl World {
             "commit" => {
                 Outgoing::LeaderMessage(LeaderMessage::Commit { term, commit: Index(number(words[2])) }, 0)
             }
+            "stored" => {
+                Outgoing::LeaderMessage(LeaderMessage::Stored { term, index: Index(number(words[2])) }, 0)
+            }
             "heartbeat" => {
                 let (commit, round) = (index("commit"), index("round").0);
                 let heartbeat =

@@ -6,12 +6,12 @@ use core::time::Duration;
 
 use super::{World, own_name};
 use crate::CloseReason;
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::prng::Seed;
 use crate::record::FullRecorder;
 use crate::record::rules::Rules;
 use crate::script::disk::Disk;
-use crate::types::Config;
 
 impl World {
     pub(crate) fn start(&mut self, name: &str) {

@@ -11,8 +11,8 @@ use crate::engine::Engine;
 use crate::io::{Input, LockEntry, Read, Request};
 use crate::script::{parse_span, print};
 use crate::types::{
-    Batch, ChainLink, Command, Expect, Expiry, LeaseId, MAX_OPERATIONS, MemberChange, MemberStatus, NodeId,
-    Op, Placeholder, key_in_queue,
+    Batch, ChainLink, Command, Expect, Expiry, KeyRange, LeaseId, MAX_OPERATIONS, MemberChange, MemberStatus,
+    NodeId, Op, Placeholder, key_in_queue,
 };
 
 /// The timeout of all requests in scripts.
@@ -38,6 +38,11 @@ pub(crate) fn operation(text: &str) -> Op {
     match (first, text.split_once('='), text.split_once('+')) {
         ("-", ..) => Op::delete(rest),
         ("!", ..) => Op::check(rest, Expect::Absent),
+        (">", Some((prefix, value)), _) => Op::append(&prefix[1..], value),
+        (_, None, None) if let Some((prefix, limit)) = text.split_once('<') => {
+            let limit: u64 = limit.parse().expect("a number");
+            Op::check_count(KeyRange::prefix(prefix), 0..=limit - 1)
+        }
         (_, Some((key, value)), _) => match value.split_once('~') {
             None => Op::set(key, value),
             Some((value, end)) => Op::set(key, value).expires(match end.strip_prefix('#') {

@@ -59,7 +59,8 @@ pub(super) fn prefix(runs: Vec<Scanned>, base: EntryId, oldest: Option<Named>) -
                     let is_told = prefix.damages.last().is_some_and(|last| last.file == file);
                     if up_to > Index(0) && !is_told {
                         let what = format!(
-                            "entries up to {up_to} stand from here on, after the flush {previous}, which cannot be read"
+                            "entries up to {up_to} stand from here on, after the flush {previous}, which \
+                             cannot be read"
                         );
                         prefix.damages.push(of(file, at, what));
                     }

@@ -12,7 +12,8 @@ use crate::store::ops::{naming, tell};
 use crate::types::{FileName, Index, OpId, StorageFault};
 
 impl Wal {
-    /// Returns how long records have waited, if this operation ends their flush, or is one that they have waited for.
+    /// Returns how long records have waited, if this operation ends their flush, or is one that they have
+    /// waited for.
     pub(in crate::store) fn done(
         &mut self,
         op: OpId,

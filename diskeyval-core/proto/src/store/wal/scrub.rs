@@ -1,11 +1,12 @@
 //! Scrubbing: reads all files again and again, slowly, and repairs corruption from memory.
 //!
-//! Whatever is corrupted, the node still has the state, and the entries that it has not applied, in memory. So it
-//! writes a new snapshot, and a new segment with all entries after that. The superblock then no longer names
-//! the former files, and the corrupted one is quarantined. The superblock itself is repaired in place.
+//! Whatever is corrupted, the node still has the state, and the entries that it has not applied, in memory.
+//! So it writes a new snapshot, and a new segment with all entries after that. The superblock then no longer
+//! names the former files, and the corrupted one is quarantined. The superblock itself is repaired in place.
 //!
-//! These reads have a second job: at each one, the host checks its directory, and writes back the files that were removed. So there is
-//! a read in every second. While the scrub rests or waits for a repair, that read is empty, and does not reach the device.
+//! These reads have a second job: at each one, the host checks its directory, and writes back the files that
+//! were removed. So there is a read in every second. While the scrub rests or waits for a repair, that read
+//! is empty, and does not reach the device.
 
 use alloc::string::String;
 use core::time::Duration;

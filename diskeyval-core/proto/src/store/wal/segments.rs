@@ -35,8 +35,9 @@ impl Wal {
         self.superblock.names.segments.len() > allowed.clamp(SOME_SEGMENTS, MANY_SEGMENTS)
     }
 
-    /// Returns whether an entry of this size would take space that is reserved for the protocol: on a full disk,
-    /// the second half of the last segment. Pending entries count, since they are written before a later vote.
+    /// Returns whether an entry of this size would take space that is reserved for the protocol: on a full
+    /// disk, the second half of the last segment. Pending entries count, since they are written before a
+    /// later vote.
     pub(in crate::store) fn needs_reserve(&self, size: usize) -> bool {
         if !self.is_full() {
             return false;
@@ -93,7 +94,8 @@ impl Wal {
 
     /// Preallocates the next segment. It is the space that is left when the disk is full.
     pub(super) fn keep_spare(&mut self) {
-        // An opening must not wait for this. A dormant log tries again after a full disk, since its deadline says so.
+        // An opening must not wait for this. A dormant log tries again after a full disk, since its deadline
+        // says so.
         let is_refused = matches!(self.room.spare, Spare::Refused { .. });
         if self.queue.durable == 0 || self.room.is_dormant && !is_refused {
             return;
@@ -162,7 +164,8 @@ impl Wal {
             self.room.reserve_is_refused = false;
             return;
         }
-        // The segment has to be ready before the last one is full. But no flush waits for more zeros than it can have bytes.
+        // The segment has to be ready before the last one is full. But no flush waits for more zeros than it
+        // can have bytes.
         let used = if self.stuck_since.is_some() && !self.is_rotating() { size } else { self.used_bytes() };
         let filled = size.min((used + used / 2).clamp(at + PIECE, at + MAX_FLUSH));
         self.room.spare = Spare::Asked { number, size, filled };

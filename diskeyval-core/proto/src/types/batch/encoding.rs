@@ -1,7 +1,7 @@
 //! Encoding of the operations of a batch, in a log entry and before.
 //!
 //! ```text
-//! operations = (head key (value | patch)? expected?)*
+//! operations = (head key (value | patch | end of a range)? expected?)*
 //! head       = postcard(action and condition, with the lengths of their bytes, length of the key)
 //! ```
 
@@ -11,6 +11,7 @@ use core::time::Duration;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
+use super::append::{DIGITS, appended_key, prefix_of_appended};
 use super::{Action, ClientWrite, Condition, LeaseAction, MAX_OPERATIONS, Op, Patch};
 use crate::types::entry::write_head;
 use crate::types::expiry::Encoded;
@@ -62,6 +63,16 @@ enum ActionHead {
         patch_len: u32,
         expiry: Encoded,
     },
+    /// Level 4.
+    CheckCount {
+        end_len: Option<u32>,
+        within: (u64, u64),
+    },
+    /// Level 4.
+    Append {
+        value_len: u32,
+        expiry: Encoded,
+    },
 }
 
 #[derive(Serialize, Deserialize)]
@@ -80,8 +91,19 @@ enum ConditionHead {
 impl Head {
     fn level(&self) -> Level {
         match (&self.action, &self.condition) {
+            (ActionHead::CheckCount { .. } | ActionHead::Append { .. }, _) => Level::Four,
             (ActionHead::Patch { .. }, _) | (_, ConditionHead::AbsentSince(_)) => Level::Three,
             _ => Level::Two,
+        }
+    }
+
+    /// Returns `false` for an operation that no program writes, and that has no meaning.
+    fn is_valid(&self) -> bool {
+        let is_unconditional = matches!(self.condition, ConditionHead::None);
+        match self.action {
+            ActionHead::CheckCount { .. } => is_unconditional,
+            ActionHead::Append { .. } => is_unconditional && self.key_len as usize >= DIGITS,
+            _ => true,
         }
     }
 }
@@ -94,7 +116,8 @@ pub(super) fn encode(ops: &[Op]) -> Bytes {
 
 /// Returns about how many bytes an operation takes.
 fn size(op: &Op) -> usize {
-    24 + op.key.len() + if let Action::Set(value, _) = &op.action { value.len() } else { 0 }
+    24 + op.key.len()
+        + if let Action::Set(value, _) | Action::Append(value, _) = &op.action { value.len() } else { 0 }
 }
 
 fn write(op: &Op, out: &mut BytesMut) {
@@ -107,6 +130,12 @@ fn write(op: &Op, out: &mut BytesMut) {
         }
         Action::Patch(Patch(patch), expiry) => {
             (ActionHead::Patch { patch_len: length(patch), expiry: (*expiry).into() }, Some(patch))
+        }
+        Action::CheckCount { end, within } => {
+            (ActionHead::CheckCount { end_len: end.as_ref().map(length), within: *within }, end.as_ref())
+        }
+        Action::Append(value, expiry) => {
+            (ActionHead::Append { value_len: length(value), expiry: (*expiry).into() }, Some(value))
         }
         Action::Delete => (ActionHead::Delete, None),
         Action::Expire(expiry) => (ActionHead::Expire((*expiry).into()), None),
@@ -145,6 +174,11 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
         ActionHead::CheckNone => Action::CheckNone,
         ActionHead::Set { value_len, expiry } => Action::Set(part(value_len)?, expiry.into()),
         ActionHead::Patch { patch_len, expiry } => Action::Patch(Patch(part(patch_len)?), expiry.into()),
+        ActionHead::CheckCount { end_len: None, within } => Action::CheckCount { end: None, within },
+        ActionHead::CheckCount { end_len: Some(len), within } => {
+            Action::CheckCount { end: Some(part(len)?), within }
+        }
+        ActionHead::Append { value_len, expiry } => Action::Append(part(value_len)?, expiry.into()),
         ActionHead::Delete => Action::Delete,
         ActionHead::Expire(expiry) => Action::Expire(expiry.into()),
         ActionHead::Add { by, within } => Action::Add { by, within },
@@ -167,7 +201,10 @@ fn take(bytes: &mut Bytes) -> Option<Op> {
 fn peek(bytes: &[u8]) -> Option<(Head, &[u8], &[u8])> {
     let (head, rest): (Head, _) = postcard::take_from_bytes(bytes).ok()?;
     let value = match head.action {
-        ActionHead::Set { value_len: len, .. } | ActionHead::Patch { patch_len: len, .. } => len,
+        ActionHead::Set { value_len: len, .. }
+        | ActionHead::Patch { patch_len: len, .. }
+        | ActionHead::Append { value_len: len, .. }
+        | ActionHead::CheckCount { end_len: Some(len), .. } => len,
         _ => 0,
     };
     let expected = if let ConditionHead::Value { len } = head.condition { len } else { 0 };
@@ -185,22 +222,35 @@ impl Operations {
         (self.count == 1).then(|| peek(&self.bytes))?.map(|(_, key, _)| key)
     }
 
-    /// Returns the command that does the same, if this only sets one key.
-    pub(crate) fn plain_set(&self) -> Option<Command> {
+    /// Returns the command that does the same, if this only sets or appends one key that does not expire.
+    /// `may_append` says whether nothing is in the way of an appended key.
+    pub(crate) fn plain_set(
+        &self,
+        revision: u64,
+        may_append: impl FnOnce(&Bytes) -> bool,
+    ) -> Option<Command> {
         let (head, key, _) = (self.count == 1).then(|| peek(&self.bytes))??;
-        let (ActionHead::Set { value_len, expiry }, ConditionHead::None) = (head.action, head.condition)
+        let is_append = matches!(head.action, ActionHead::Append { .. });
+        let (ActionHead::Set { value_len, expiry } | ActionHead::Append { value_len, expiry }) = head.action
         else {
             return None;
         };
-        let value = self.bytes.len() - value_len as usize;
-        (Expiry::from(expiry) == Expiry::Never)
-            .then(|| Command::Set { key: self.bytes.slice_ref(key), value: self.bytes.slice(value..) })
+        if !matches!(head.condition, ConditionHead::None) || Expiry::from(expiry) != Expiry::Never {
+            return None;
+        }
+        let key = if is_append {
+            Some(appended_key(prefix_of_appended(key), revision, 0)).filter(may_append)?
+        } else {
+            self.bytes.slice_ref(key)
+        };
+        Some(Command::Set { key, value: self.bytes.slice(self.bytes.len() - value_len as usize..) })
     }
 
     /// Returns the operations in these bytes. `None` if they are not exactly so many valid ones.
     pub(crate) fn parse(independent: bool, count: u32, time: u64, bytes: Bytes) -> Option<Operations> {
         let (rest, level) = (0..count).try_fold((&bytes[..], Level::Two), |(rest, level), _| {
-            peek(rest).map(|(head, _, rest)| (rest, level.max(head.level())))
+            let (head, _, rest) = peek(rest)?;
+            head.is_valid().then(|| (rest, level.max(head.level())))
         })?;
         let is_whole = rest.is_empty();
         let operations = Operations { independent, count, level, time, client: None, bytes };
@@ -222,7 +272,7 @@ mod tests {
     use alloc::vec::Vec;
 
     use super::*;
-    use crate::types::Batch;
+    use crate::types::{Batch, KeyRange};
 
     fn every_kind() -> Vec<Op> {
         alloc::vec![
@@ -243,6 +293,9 @@ mod tests {
             Op::lease(LeaseAction::Revoke(LeaseId(3))),
             Op::new("k", Action::Patch(Patch::new(b"new", &[]), Expiry::Keep)).only_if(Expect::Revision(4)),
             Op::delete("k").with_condition(Condition::AbsentSince(9)),
+            Op::check_count(KeyRange::prefix("seats/"), 0..=9),
+            Op::check_count(KeyRange::all(), 1..=u64::MAX),
+            Op::append("feed/", "v").expires(Duration::from_secs(7)),
         ]
     }
 
@@ -256,14 +309,25 @@ mod tests {
     }
 
     #[test]
+    fn an_append_without_its_digits_is_refused_and_so_is_a_condition() {
+        for op in [
+            Op::new([b'0'; DIGITS - 1], Action::Append("v".into(), Expiry::Never)),
+            Op::append("feed/", "v").only_if_exists(),
+            Op::check_count(KeyRange::all(), 0..=1).only_if_exists(),
+        ] {
+            assert_eq!(Operations::parse(false, 1, 0, encode(&[op])), None);
+        }
+    }
+
+    #[test]
     fn any_other_number_of_operations_is_refused() {
         let Operations { count, bytes, .. } =
             Batch::from(every_kind()).into_operations().expect("no mistake");
-        assert_eq!(count, 17);
+        assert_eq!(count, 20);
         for (count, bytes) in [
-            (16, bytes.clone()),
-            (18, bytes.clone()),
-            (17, bytes.slice(..bytes.len() - 1)),
+            (19, bytes.clone()),
+            (21, bytes.clone()),
+            (20, bytes.slice(..bytes.len() - 1)),
             (0, Bytes::new()),
             (u32::MAX, bytes),
         ] {

@@ -2,13 +2,14 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::MAX_OPERATIONS;
+use super::{MAX_OPERATIONS, appended_key};
 use crate::bounded::bounded;
-use crate::types::Outcome;
+use crate::types::{IntoBytes, Outcome};
 
 /// The result of a committed batch.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -25,11 +26,22 @@ pub struct BatchResult {
     /// The value that was read back, if the node that answers still has it. It is no part of the replicated state.
     #[serde(skip)]
     pub(crate) value: Option<Bytes>,
+    /// The batch has entered the queue of a lock, and the node that answers has no other key in it. Not replicated either.
+    #[serde(skip)]
+    pub(crate) holds_lock: bool,
+    /// For so many milliseconds, further updates of the changed keys should give way to a far member. Not replicated either.
+    #[serde(skip)]
+    pub(crate) pause_ms: u32,
 }
 
 impl BatchResult {
+    /// Returns the key of an [`append`](super::Op::append) with this prefix. `nth` counts all appends of the batch, from 0.
+    pub fn appended(&self, prefix: impl IntoBytes, nth: u16) -> Bytes {
+        appended_key(&prefix.into_bytes(), self.revision, nth)
+    }
+
     pub(crate) fn new(revision: u64, applied: bool, results: Vec<OpResult>) -> BatchResult {
-        BatchResult { revision, applied, results, value: None }
+        BatchResult { revision, applied, results, value: None, holds_lock: false, pause_ms: 0 }
     }
 }
 
@@ -39,7 +51,7 @@ impl BatchResult {
 pub enum OpResult {
     /// A check matched, or a lease was granted or renewed.
     Matched,
-    /// The key was set.
+    /// The key was set, or appended.
     Set,
     /// The key does not exist any more.
     Deleted {
@@ -55,9 +67,10 @@ pub enum OpResult {
     },
     /// The value is no number that can be a counter. The operation had no effect.
     NotANumber,
-    /// The sum would lie outside of the bounds, or of what a counter can be. The operation had no effect.
+    /// The sum would lie outside of the bounds, or of what a counter can be; or the number of keys in a range lies outside
+    /// of its bounds. The operation had no effect.
     OutOfRange {
-        /// The value of the counter, which stays.
+        /// The value of the counter, which stays, or the number of keys.
         value: i64,
     },
     /// The key expires at another time now, or never.
@@ -112,6 +125,14 @@ impl From<BatchResult> for WriteResult {
 }
 
 impl WriteResult {
+    /// Adds the advice to leave the keys of a batch alone for a while.
+    pub(crate) fn advise_pause(&mut self, pause: Duration) {
+        if let Ok(result) = self.clone().into_batch() {
+            let pause_ms = u32::try_from(pause.as_millis()).unwrap_or(u32::MAX);
+            *self = WriteResult::Batch(Box::new(BatchResult { pause_ms, ..result }));
+        }
+    }
+
     /// Returns the result of a batch, or else the outcome of a command.
     pub(crate) fn into_batch(self) -> Result<BatchResult, Outcome> {
         match self {

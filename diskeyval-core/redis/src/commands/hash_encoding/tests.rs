@@ -6,8 +6,8 @@ use super::*;
 
 fn edited(hash: &Hash, changes: &[(Bytes, Option<Bytes>)]) -> Hash {
     let changes: Vec<_> = changes.iter().map(|(field, value)| (field, value.as_ref())).collect();
-    let (edited, len) = hash.edit(&changes, usize::MAX);
-    let hash = Hash::parse(Some(edited.value)).expect("a hash");
+    let (edited, len) = hash.clone().edit(&changes, usize::MAX);
+    let hash = Hash::parse(Some(edited.into_value(&hash.stored))).expect("a hash");
     assert_eq!(hash.len, len);
     hash
 }
@@ -47,8 +47,8 @@ fn the_index_keeps_its_encoding() {
 #[test]
 fn a_hash_without_room_for_an_index_can_still_be_changed() {
     let former = released(&numbered(1000));
-    let (edited, len) = former.edit(&[(&"f1".into(), None)], former.stored.len());
-    assert!(len == 999 && edited.value.len() < former.stored.len());
+    let (edited, len) = former.clone().edit(&[(&"f1".into(), None)], former.stored.len());
+    assert!(len == 999 && edited.len() < former.stored.len());
 }
 
 #[test]
@@ -93,8 +93,8 @@ proptest! {
         if let Ok(hash) = Hash::parse(Some(value.into())) {
             let pairs = numbered(200);
             let changes: Vec<_> = pairs.iter().map(|(field, value)| (field, Some(value).filter(|_| field.len() != 3))).collect();
-            let (edited, _) = hash.edit(&changes, usize::MAX);
-            prop_assert!(is_hash(&edited.value) && hash.scan(77, 1000).0.len() <= hash.stored.len());
+            let (edited, _) = hash.clone().edit(&changes, usize::MAX);
+            prop_assert!(is_hash(&edited.into_value(&hash.stored)) && hash.scan(77, 1000).0.len() <= hash.stored.len());
         }
     }
 }

@@ -1,6 +1,8 @@
-//! Integers of 64 bits for `string.format` and `tonumber`. Lua 5.1 uses a `long` of C there, which has 32 bits on Windows.
+//! Integers of 64 bits for `string.format` and `tonumber`. Lua 5.1 uses a `long` of C there, which has 32
+//! bits on Windows.
 //!
-//! Lua's option `LUA_USELONGLONG` does not cover `tonumber`, and a library cannot set it for the programs that depend on it.
+//! Lua's option `LUA_USELONGLONG` does not cover `tonumber`, and a library cannot set it for the programs
+//! that depend on it.
 #![expect(
     clippy::disallowed_types,
     reason = "the numbers of Lua are floats, and only the results of a script are replicated"
@@ -34,7 +36,8 @@ pub(super) fn widen(lua: &Lua) -> Result<()> {
     lua.load(WRAPPERS).set_name("=library").call(natives)
 }
 
-/// Returns the arguments of `string.format` with each integer as its text, and `%s` in its place in the template.
+/// Returns the arguments of `string.format` with each integer as its text, and `%s` in its place in the
+/// template.
 fn format_integers(lua: &Lua, mut arguments: Variadic<Value>) -> Result<Variadic<Value>> {
     let Some((Value::String(template), values)) = arguments.split_first_mut() else { return Ok(arguments) };
     let given = template.as_bytes().to_vec();
@@ -131,7 +134,8 @@ fn parse(text: &[u8], base: u32) -> u64 {
     }
 }
 
-/// The reference is Lua itself, on a system with a `long` of 64 bits. Processors differ in how they cast negative numbers.
+/// The reference is Lua itself, on a system with a `long` of 64 bits. Processors differ in how they cast
+/// negative numbers.
 #[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
 mod tests {
     use mlua::IntoLuaMulti;
@@ -160,7 +164,8 @@ mod tests {
 
         #[test]
         fn integers_are_read_as_in_c(text in " ?[-+]?(0x)?[0-9a-fA-F]{0,18} ?", base in prop_oneof![Just(16), 0..38]) {
-            let [expected, found] = results("return ('%.0f'):format(tonumber(...) or -1)", (text.as_str(), base));
+            let [expected, found] = results("return ('%.0f'):format(tonumber(...) or \
+                -1)", (text.as_str(), base));
             prop_assert_eq!(found, expected);
         }
     }

@@ -1,20 +1,37 @@
-//! `string.find` with the patterns of Lua 5.1. Lua's own cannot be interrupted, and a few bytes of pattern keep it busy for years.
-//! This one charges for each step.
+//! The patterns of Lua 5.1. Lua's own search cannot be interrupted, and a few bytes of pattern keep it busy
+//! for years. This one charges for each step.
 
-use alloc::vec;
 use alloc::vec::Vec;
+use core::ops::Range;
 
-use mlua::{Error, Lua, LuaString, MultiValue, Result, Value};
+use mlua::{Error, Result};
 
-use super::budget::charge;
+use super::meter::{Meter, PORTION};
 
 const MOST_CAPTURES: usize = 32;
 
 /// The longest pattern in bytes.
 const LONGEST: usize = 16 << 10;
 
-/// Steps are charged in portions of this size.
-const PORTION: usize = 1000;
+/// So many bytes are tested against a class before that is charged. A class can be as long as a pattern.
+const CHARGED_TOGETHER: usize = 32;
+
+/// How a pattern is read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Syntax {
+    /// Each byte stands for itself.
+    Plain,
+    /// With `^` at its start, the pattern matches only where the search begins.
+    Anchors,
+    /// That `^` stands for itself.
+    NoAnchor,
+}
+
+pub(super) enum Capture<'s> {
+    Text(&'s [u8]),
+    /// Counted from 1.
+    Position(usize),
+}
 
 /// A part of a pattern.
 enum Item<'p> {
@@ -31,7 +48,10 @@ enum Item<'p> {
     Again(usize),
     Balanced(u8, u8),
     Frontier(&'p [u8]),
-    ScriptOutcome,
+    /// The end of the text.
+    End,
+    /// A whole pattern without special bytes.
+    Plain(&'p [u8]),
 }
 
 fn malformed(why: &str) -> Error {
@@ -54,6 +74,7 @@ fn take_class<'p>(pattern: &mut &'p [u8]) -> Result<&'p [u8]> {
     pattern.split_off(..len).ok_or_else(|| malformed("ends with '%'"))
 }
 
+#[inline]
 fn fits(class: &[u8], byte: u8) -> bool {
     match class {
         b"." => true,
@@ -75,7 +96,7 @@ fn fits(class: &[u8], byte: u8) -> bool {
         }
         [b'[', b'^', set @ .., _] => !is_in(set, byte),
         [b'[', set @ .., _] => is_in(set, byte),
-        _ => class == [byte],
+        _ => matches!(class, [one] if *one == byte),
     }
 }
 
@@ -92,19 +113,85 @@ fn is_in(mut set: &[u8], byte: u8) -> bool {
     is
 }
 
-struct Search<'s> {
-    lua: &'s Lua,
+/// Finds the matches of a pattern, one after the other.
+pub(super) struct Search<'s, 'l> {
+    pub(super) meter: &'s mut Meter<'l>,
+    /// The present match.
+    pub(super) found: Range<usize>,
     text: &'s [u8],
+    /// Where further matches can start.
+    starts: Range<usize>,
     items: Vec<Item<'s>>,
+    /// Where each item has ended so far.
+    ends: Vec<usize>,
     /// For each capture, whether it only notes a position.
     captures: Vec<bool>,
     /// Where each capture starts and ends.
     marks: [usize; 2 * MOST_CAPTURES],
-    /// What is not charged yet.
-    steps: usize,
 }
 
-impl<'s> Search<'s> {
+impl<'s, 'l> Search<'s, 'l> {
+    pub(super) fn new(
+        meter: &'s mut Meter<'l>,
+        text: &'s [u8],
+        from: usize,
+        pattern: &'s [u8],
+        syntax: Syntax,
+    ) -> Result<Search<'s, 'l>> {
+        meter.spend(pattern.len())?;
+        let anchored = pattern.strip_prefix(b"^").filter(|_| syntax == Syntax::Anchors);
+        let starts = from..anchored.map_or(text.len(), |_| from) + 1;
+        let (items, ends, captures) = (Vec::new(), Vec::new(), Vec::new());
+        let mut search = Search { meter, found: 0..0, text, starts, items, ends, captures, marks: [0; _] };
+        match syntax {
+            Syntax::Plain => search.items.push(Item::Plain(pattern)),
+            _ if pattern.len() > LONGEST => return Err(malformed("too long")),
+            _ => search.parse(anchored.unwrap_or(pattern))?,
+        }
+        Ok(search)
+    }
+
+    /// Finds the next match. Returns `false` if there is none, or if the meter has passed `max_steps`.
+    pub(super) fn advance(&mut self, max_steps: usize) -> Result<bool> {
+        let first_class = match self.items.iter().find(|item| !matches!(item, Item::Mark(_))) {
+            Some(&Item::Bytes { class, least: 1.., .. }) => Some(class),
+            _ => None,
+        };
+        while !self.starts.is_empty() && self.meter.steps() <= max_steps {
+            if let Some(class) = first_class {
+                let most = PORTION.min(self.starts.len() - 1);
+                self.starts.start += self.run(class, false, self.starts.start, most)?;
+            }
+            let start = self.starts.start;
+            self.starts.start += 1;
+            if let Some(end) = self.match_at(start)? {
+                (self.found, self.starts.start) = (start..end, end.max(start + 1));
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns where the search would go on.
+    pub(super) fn next_start(&self) -> Option<usize> {
+        self.starts.clone().next()
+    }
+
+    /// Returns the number of captures in the pattern.
+    pub(super) fn captures(&self) -> usize {
+        self.captures.len()
+    }
+
+    /// Returns a capture of the present match. Without any, the whole match counts as the first.
+    pub(super) fn capture(&self, number: usize) -> Result<Capture<'s>> {
+        match self.captures.get(number) {
+            Some(true) => Ok(Capture::Position(self.marks[2 * number] + 1)),
+            Some(false) => Ok(Capture::Text(self.captured(number))),
+            None if number == 0 => Ok(Capture::Text(&self.text[self.found.clone()])),
+            None => Err(Error::runtime("invalid capture index")),
+        }
+    }
+
     fn parse(&mut self, mut pattern: &'s [u8]) -> Result<()> {
         let mut open: Vec<usize> = Vec::new();
         while !pattern.is_empty() {
@@ -118,7 +205,7 @@ impl<'s> Search<'s> {
                     (Item::Mark(2 * self.captures.len() - 2), 1)
                 }
                 [b')', ..] => (Item::Mark(2 * open.pop().ok_or_else(|| malformed("missing '('"))? + 1), 1),
-                b"$" => (Item::ScriptOutcome, 1),
+                b"$" => (Item::End, 1),
                 [b'%', b'b', opens, closes, ..] => (Item::Balanced(*opens, *closes), 4),
                 [b'%', b'f', b'[', ..] => {
                     pattern = &pattern[2..];
@@ -152,34 +239,39 @@ impl<'s> Search<'s> {
         if open.is_empty() { Ok(()) } else { Err(malformed("unfinished capture")) }
     }
 
-    fn spend(&mut self, steps: usize) -> Result<()> {
-        self.steps += steps;
-        if self.steps < PORTION { Ok(()) } else { charge(self.lua, core::mem::take(&mut self.steps), 0) }
+    /// Returns how many bytes in a row are in a class, or are not, up to `most`.
+    #[inline]
+    fn run(&mut self, class: &[u8], is_wanted: bool, at: usize, most: usize) -> Result<usize> {
+        let (rest, mut len) = (&self.text[at..], 0);
+        for portion in rest[..most.min(rest.len())].chunks(CHARGED_TOGETHER) {
+            let end = portion.iter().position(|byte| fits(class, *byte) != is_wanted);
+            let taken = end.unwrap_or(portion.len());
+            self.meter.spend(taken + (taken + 1) * (class.len() / 8))?;
+            len += taken;
+            if end.is_some() {
+                break;
+            }
+        }
+        Ok(len)
     }
 
-    fn fits_at(&mut self, class: &[u8], at: usize) -> Result<bool> {
-        self.spend(1 + class.len() / 8).map(|()| self.text.get(at).is_some_and(|byte| fits(class, *byte)))
-    }
-
-    fn capture(&self, number: usize) -> &'s [u8] {
+    fn captured(&self, number: usize) -> &'s [u8] {
         &self.text[self.marks[2 * number]..self.marks[2 * number + 1]]
     }
 
-    /// Returns where an item that starts here ends: for the first time, or after the end `tried` has led nowhere.
+    /// Returns where an item that starts here ends: for the first time, or after the end `tried` has led
+    /// nowhere.
     fn end_of(&mut self, item: usize, at: usize, tried: Option<usize>) -> Result<Option<usize>> {
         let rest = &self.text[at..];
         Ok(match (&self.items[item], tried) {
             (Item::Bytes { is_lazy: true, .. }, None) => Some(at),
             (&Item::Bytes { is_lazy: true, class, .. }, Some(tried)) => {
-                self.fits_at(class, tried)?.then_some(tried + 1)
+                (self.run(class, true, tried, 1)? == 1).then_some(tried + 1)
             }
             (Item::Bytes { least, .. }, Some(tried)) => (tried > at + least).then(|| tried - 1),
             (_, Some(_)) => None,
             (&Item::Bytes { class, least, most, .. }, None) => {
-                let mut len = 0;
-                while len < most && self.fits_at(class, at + len)? {
-                    len += 1;
-                }
+                let len = self.run(class, true, at, most)?;
                 (len >= least).then_some(at + len)
             }
             (&Item::Mark(mark), None) => {
@@ -187,8 +279,8 @@ impl<'s> Search<'s> {
                 Some(at)
             }
             (&Item::Again(number), None) => {
-                let capture = self.capture(number);
-                self.spend(capture.len() / 16)?;
+                let capture = self.captured(number);
+                self.meter.spend(capture.len() / 16)?;
                 (!self.captures[number] && rest.starts_with(capture)).then_some(at + capture.len())
             }
             (&Item::Balanced(opens, closes), None) => {
@@ -198,125 +290,37 @@ impl<'s> Search<'s> {
                     depth = if *byte == closes { depth - 1 } else { depth + usize::from(*byte == opens) };
                     depth == 0
                 });
-                self.spend(len.unwrap_or(inner.len()))?;
+                self.meter.spend(len.unwrap_or(inner.len()))?;
                 len.map(|len| at + len + 2)
             }
             (&Item::Frontier(set), None) => {
-                self.spend(set.len() / 4)?;
+                self.meter.spend(set.len() / 4)?;
                 let [before, after] =
                     [self.text[..at].last(), rest.first()].map(|byte| fits(set, *byte.unwrap_or(&0)));
                 (after && !before).then_some(at)
             }
-            (Item::ScriptOutcome, None) => rest.is_empty().then_some(at),
+            (Item::End, None) => rest.is_empty().then_some(at),
+            (&Item::Plain(bytes), None) => {
+                self.meter.spend(bytes.len() / 64)?;
+                rest.starts_with(bytes).then_some(at + bytes.len())
+            }
         })
     }
 
-    /// Returns where a match ends that starts here. `ends` has that of each item so far, and is empty if there is no match.
-    fn match_at(&mut self, start: usize, ends: &mut Vec<usize>) -> Result<Option<usize>> {
+    /// Returns where a match ends that starts here.
+    fn match_at(&mut self, start: usize) -> Result<Option<usize>> {
         let mut tried = None;
+        self.ends.clear();
         loop {
-            let at = ends.last().copied().unwrap_or(start);
-            if ends.len() == self.items.len() {
+            let at = self.ends.last().copied().unwrap_or(start);
+            if self.ends.len() == self.items.len() {
                 return Ok(Some(at));
             }
-            self.spend(1)?;
-            match self.end_of(ends.len(), at, tried.take())? {
-                Some(end) => ends.push(end),
-                None if ends.is_empty() => return Ok(None),
-                None => tried = ends.pop(),
-            }
-        }
-    }
-}
-
-/// Returns the first and the last position of a match, and its captures.
-pub(super) fn find(
-    lua: &Lua,
-    (text, pattern, from, is_plain): (LuaString, LuaString, Option<isize>, bool),
-) -> Result<MultiValue> {
-    let (text, pattern) = (&text.as_bytes()[..], &pattern.as_bytes()[..]);
-    let from = match from.unwrap_or(1) {
-        from @ ..0 => text.len().saturating_add_signed(from),
-        from => from.unsigned_abs().saturating_sub(1).min(text.len()),
-    };
-    let mut search =
-        Search { lua, text, items: Vec::new(), captures: Vec::new(), marks: [0; _], steps: pattern.len() };
-    let anchored = pattern.strip_prefix(b"^").filter(|_| !is_plain);
-    match is_plain {
-        true => {}
-        false if pattern.len() > LONGEST => return Err(malformed("too long")),
-        false => search.parse(anchored.unwrap_or(pattern))?,
-    }
-    let (mut ends, mut found) = (Vec::new(), vec![Value::Nil]);
-    for start in from..=if anchored.is_some() { from } else { text.len() } {
-        let end = match is_plain {
-            true => search
-                .spend(1 + pattern.len() / 64)
-                .map(|()| text[start..].starts_with(pattern).then_some(start + pattern.len()))?,
-            false => search.match_at(start, &mut ends)?,
-        };
-        let Some(end) = end else { continue };
-        found = vec![lua.pack(start + 1)?, lua.pack(end)?];
-        for (number, is_position) in search.captures.iter().enumerate() {
-            found.push(match is_position {
-                true => lua.pack(search.marks[2 * number] + 1)?,
-                false => Value::String(lua.create_string(search.capture(number))?),
-            });
-        }
-        break;
-    }
-    charge(lua, search.steps, 0).map(|()| found.into())
-}
-
-#[cfg(test)]
-mod tests {
-    use mlua::Function;
-    use proptest::prelude::*;
-    use proptest::{collection, sample};
-
-    use super::super::sandbox::{Commands, Sandbox, ScriptOutcome};
-    use super::super::{Budget, Limits, values};
-    use super::*;
-    use crate::protocol::{Outcome, Version};
-
-    struct NoCommands;
-
-    impl Commands for NoCommands {
-        fn call(&mut self, words: &[bytes::Bytes]) -> Outcome {
-            self.is_allowed(words)
-        }
-
-        fn is_allowed(&self, _: &[bytes::Bytes]) -> Outcome {
-            Err("ERR there are none".into())
-        }
-    }
-
-    const PARTS: &[&str] = &[
-        "a", "b", "1", ".", "%a", "%D", "%s", "%(", "[ab]", "[^a-b]", "[]%d-]", "*", "+", "-", "?", "^", "$",
-        "()", "(a*)", "(.-)", "((.)b?)", "(.)%1", "%b()", "%f[%w]",
-    ];
-
-    const SCRIPT: &str = "local text, pattern, from, all = ARGV[1], ARGV[2], ARGV[3], {}
-        for one, two in text:gmatch(pattern) do all[#all + 1] = {one, two} end
-        return {all, {text:find(pattern, from)}, {text:find(pattern, from, true)}, {text:match(pattern, from)},
-            {text:gsub(pattern, '<%0%1%%>')}, {text:gsub(pattern, {a = 1}, 2)}, {text:gsub(pattern, string.upper)}}";
-
-    proptest! {
-        #![proptest_config(ProptestConfig::with_cases(1000))]
-
-        #[test]
-        fn patterns_match_as_in_lua(text in "[ab1 ()]{0,8}", parts in collection::vec(sample::select(PARTS), 0..5), from in -4..10) {
-            let words = [text, parts.concat(), alloc::format!("{from}")];
-            let lua = Lua::new();
-            lua.globals().set("ARGV", words.clone()).expect("memory");
-            let theirs: Function = lua.load(SCRIPT).into_function().expect("it compiles");
-            let expected = values::reply(&lua, &theirs.call(()).expect("a valid pattern"), Version::Two, 0).expect("a reply");
-            let mut sandbox = Sandbox::new().expect("it starts");
-            let ours = sandbox.compile("", SCRIPT.as_bytes()).expect("it compiles");
-            match sandbox.run(&ours, (&[], &words.map(Into::into)), (Budget::new(Limits::LONG, None), 1), &mut NoCommands) {
-                ScriptOutcome::Returned(found) => prop_assert_eq!(found, expected),
-                ScriptOutcome::Failed(why) => panic!("{why}"),
-                ScriptOutcome::Exceeded(limit) => panic!("{limit}"),
+            self.meter.spend(1)?;
+            match self.end_of(self.ends.len(), at, tried.take())? {
+                Some(end) => self.ends.push(end),
+                None if self.ends.is_empty() => return Ok(None),
+                None => tried = self.ends.pop(),
             }
         }
     }

@@ -3,7 +3,7 @@
 -- Lua counts no steps inside its own library. So each function that could take long with little memory is replaced or guarded.
 
 local native = ...
-local charge, caught, find = native.charge, native.caught, native.find
+local charge, caught, find, next_matches, replace = native.charge, native.caught, native.find, native.next_matches, native.replace
 local concat, insert, remove, sort = table.concat, table.insert, table.remove, table.sort
 local rep, sub, floor = string.rep, string.sub, math.floor
 
@@ -28,62 +28,42 @@ end
 
 -- Strings.
 
-local function captures(text, first, last, ...)
-  if not first then return nil end
-  if select('#', ...) == 0 then return sub(text, first, last) end
-  return ...
-end
+string.find, string.match, string.dump, string.gfind = find, native.match, nil, nil
 
-string.find, string.dump, string.gfind = find, nil, nil
+local function gathered(from, width, ...) return from, width, { ... } end
 
-function string.match(text, pattern, from) return captures(text, find(text, pattern, from)) end
-
-function string.gmatch(text, pattern)
-  text = sub(text, 1)
-  if sub(pattern, 1, 1) == '^' then pattern = '%' .. pattern end
-  local from = 1
-  local function found(first, last, ...)
-    from = first and math.max(first, last) + 1 or #text + 2
-    return captures(text, first, last, ...)
-  end
+-- Returns a function that returns the next match: its first and last position and its captures, without the first `skipped` of these.
+local function matches(text, pattern, may_anchor, skipped)
+  local from, width, found, at = 0, 0, {}, 1
   return function()
-    if from <= #text + 1 then return found(find(text, pattern, from)) end
+    at = at + width
+    if not found[at] then
+      if not from then return end
+      at, from, width, found = 1, gathered(next_matches(text, pattern, from, may_anchor))
+      if not found[at] then return end
+    end
+    return unpack(found, at + skipped, at + width - 1)
   end
 end
 
--- Replaces `%0` to `%9` in a template.
-local function expand(template, whole, found)
-  local parts, from = {}, 1
-  while true do
-    local at = find(template, '%', from, true)
-    parts[#parts + 1] = sub(template, from, (at or 0) - 1)
-    if not at then return concat(parts) end
-    local sign = sub(template, at + 1, at + 1)
-    local number = tonumber(sign)
-    parts[#parts + 1] = not number and sign or number == 0 and whole or found[number] or error('invalid capture index', 0)
-    from = at + 2
-  end
-end
+function string.gmatch(text, pattern) return matches(sub(text, 1), sub(pattern, 1), false, 2) end
 
 function string.gsub(text, pattern, by, most)
+  most = most and floor(math.min(math.max(most, 0), 2 ^ 30)) or 2 ^ 30
+  -- Lua does not read the pattern then, so even a malformed one passes.
+  if most == 0 then return sub(text, 1), 0 end
+  local kind = type(by)
+  if kind ~= 'function' and kind ~= 'table' then return replace(text, pattern, by, most) end
   text = sub(text, 1)
-  most = math.min(most or math.huge, sub(pattern, 1, 1) == '^' and 1 or math.huge)
-  local parts, copied, from, count = {}, 0, 1, 0
-  while count < most and from <= #text + 1 do
-    local match = { find(text, pattern, from) }
-    local first, last = match[1], match[2]
-    if not first then break end
-    local whole, found, new = sub(text, first, last), { captures(text, unpack(match)) }
-    if type(by) == 'function' then
-      new = by(unpack(found))
-    elseif type(by) == 'table' then
-      new = by[found[1]]
-    else
-      new = expand(by, whole, found)
-    end
-    parts[#parts + 1] = sub(text, copied + 1, first - 1) .. (new or whole)
-    copied, from, count = last, math.max(first, last) + 1, count + 1
+  local next_match, parts, copied, count = matches(text, pattern, true, 0), {}, 0, 0
+  local function add(first, last, ...)
+    if not first then return false end
+    local new
+    if kind == 'table' then new = by[...] else new = by(...) end
+    if new then parts[#parts + 1], copied = sub(text, copied + 1, first - 1) .. new, last end
+    return true
   end
+  while count < most and add(next_match()) do count = count + 1 end
   return concat(parts) .. sub(text, copied + 1), count
 end
 

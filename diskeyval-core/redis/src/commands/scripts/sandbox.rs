@@ -1,5 +1,5 @@
-//! A Lua interpreter in which scripts reach nothing but their commands, and leave nothing for the next one. `sandbox.lua` has what
-//! they see.
+//! A Lua interpreter in which scripts reach nothing but their commands, and leave nothing for the next one.
+//! `sandbox.lua` has what they see.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -14,7 +14,7 @@ use mlua::{
 
 use super::budget::{Budget, Exceeded, charge};
 use super::numbers::{self, Random};
-use super::{bits, integers, json, pattern, sha1, values};
+use super::{bits, integers, json, searches, sha1, values};
 use crate::REDIS_VERSION;
 use crate::log::log;
 use crate::protocol::{Failure, Outcome, Reply, Version};
@@ -90,7 +90,10 @@ fn natives(lua: &Lua) -> mlua::Result<Table> {
         })
     };
     natives.set("log", lua.create_function(log)?)?;
-    natives.set("find", lua.create_function(pattern::find)?)?;
+    natives.set("find", lua.create_function(searches::find)?)?;
+    natives.set("match", lua.create_function(searches::capture)?)?;
+    natives.set("next_matches", lua.create_function(searches::next_matches)?)?;
+    natives.set("replace", lua.create_function(searches::replace)?)?;
     natives.set("encode", lua.create_function(json::encode)?)?;
     natives.set("decode", lua.create_function(json::decode)?)?;
     natives.set("seed", lua.create_function(numbers::seed)?)?;

@@ -5,7 +5,8 @@ use alloc::string::String;
 
 use crate::protocol::Failure;
 
-/// These flags allow what a script may do anyway, or what the cluster refuses with `OOM` or `TRYAGAIN` whatever a script says.
+/// These flags allow what a script may do anyway, or what the cluster refuses with `OOM` or `TRYAGAIN`
+/// whatever a script says.
 const OTHER_FLAGS: [&str; 4] = ["allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
 pub(super) struct Source<'s> {

@@ -94,7 +94,8 @@ pub(super) fn reply(lua: &Lua, value: &Value, version: Version, depth: usize) ->
     })
 }
 
-/// Returns the reply that a field of a table names, or else an array. `inner` converts the values in the table.
+/// Returns the reply that a field of a table names, or else an array. `inner` converts the values in the
+/// table.
 fn table_reply(lua: &Lua, table: &Table, inner: &dyn Fn(Value) -> Result<Reply>) -> Result<Reply> {
     let text = |table: &Table, field: &str| match table.raw_get(field)? {
         text @ Value::String(_) => word(lua, &text),

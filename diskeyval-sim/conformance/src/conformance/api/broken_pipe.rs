@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use diskeyval_core::host::wait;
 use diskeyval_core::tls::{Policy, server_name};
 use rustix::net::sockopt::set_socket_linger;
 use rustls::ClientConnection;
@@ -46,8 +47,10 @@ pub fn break_connections(product: &impl Product) {
         knock_and_be_gone(address, &policy);
     }
     let node = fixture.start_on(listener, config);
-    while node.metrics().handshakes_refused < BROKEN {
-        node.set("k", "v").expect("it lives");
-    }
-    node.end();
+    wait(async {
+        while node.metrics().handshakes_refused < BROKEN {
+            node.set("k", "v").await.expect("it lives");
+        }
+        node.end().await;
+    });
 }

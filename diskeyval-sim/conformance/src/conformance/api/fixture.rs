@@ -6,14 +6,30 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use diskeyval_core::host::StartError;
+use diskeyval_core::host::store::Events;
+use diskeyval_core::host::{Blocking, RenewalError, Runtime, StartError};
 use diskeyval_core::{
-    Command, Config, Error, Event, Member, MemberRole, MemberStatus, NodeId, Obstacle, Refusal, Standing, Tls,
+    ClientConfig, Command, Config, Error, Event, Member, MemberRole, MemberStatus, NodeId, Obstacle, Refusal,
+    Standing, Tls,
 };
+use diskeyval_host::DevCluster;
 
-use super::calls::{Cluster, Events, Node, Recoverable, called};
-use super::{AGES, Product};
+use super::{Client, LONG_TIMEOUT, Node, Product, Store};
+use crate::conformance::issue;
 use crate::processes::free_address;
+
+/// The nodes of a development cluster, which allow a client.
+pub(super) struct Cluster<'p> {
+    product: &'p dyn Product,
+    pub(super) nodes: Vec<Node>,
+    client: ClientConfig,
+}
+
+impl Cluster<'_> {
+    pub(super) fn client(&self) -> Client {
+        self.product.connect(self.client.clone()).expect("a client")
+    }
+}
 
 pub(super) struct Fixture<'p> {
     pub(super) product: &'p dyn Product,
@@ -23,7 +39,7 @@ pub(super) struct Fixture<'p> {
 
 impl<'p> Fixture<'p> {
     pub(super) fn new(product: &'p dyn Product) -> Fixture<'p> {
-        Fixture { product, scratch: tempfile::tempdir().expect("a directory"), tls: certificates(product) }
+        Fixture { product, scratch: tempfile::tempdir().expect("a directory"), tls: certificates() }
     }
 
     // ---- Configurations ---------------------------------------------------------------------------
@@ -33,7 +49,7 @@ impl<'p> Fixture<'p> {
         let mut config = Config::new(name).expect("a good name").bootstrap();
         config.tls = self.tls.get(&config.node_id).cloned();
         assert!(config.tls.is_some(), "a name of this fixture: {name}");
-        config.proposal_timeout = AGES;
+        config.proposal_timeout = LONG_TIMEOUT;
         config
     }
 
@@ -58,11 +74,10 @@ impl<'p> Fixture<'p> {
         self.scratch.path().join(name).to_str().expect("text").to_owned()
     }
 
-    // ---- Functions that are no methods of a node --------------------------------------------------
+    // ---- Single nodes -----------------------------------------------------------------------------
 
     pub(super) fn try_to_start(&self, config: Config) -> Result<Node, StartError> {
-        called("Node::start");
-        self.product.start(config)
+        self.product.start(None, config)
     }
 
     pub(super) fn start(&self, config: Config) -> Node {
@@ -78,8 +93,7 @@ impl<'p> Fixture<'p> {
     }
 
     pub(super) fn start_on(&self, listener: TcpListener, config: Config) -> Node {
-        called("Node::start_on");
-        self.product.start_on(listener, config).expect("it starts")
+        self.product.start(Some(listener), config).expect("it starts")
     }
 
     /// Starts a node that a thread of the case drives until it has ended.
@@ -88,44 +102,15 @@ impl<'p> Fixture<'p> {
         listener: Option<TcpListener>,
         config: Config,
     ) -> (Node, thread::JoinHandle<()>) {
-        let driven = match listener {
-            Some(listener) => {
-                called("Node::with_driver_on");
-                self.product.with_driver_on(listener, config)
-            }
-            None => {
-                called("Node::with_driver");
-                self.product.with_driver(config)
-            }
-        };
-        let (node, drive) = driven.expect("it starts");
+        let (node, drive) = self.product.with_driver(listener, config).expect("it starts");
         (node, thread::spawn(drive))
-    }
-
-    pub(super) fn dev(&self, nodes: usize) -> Cluster {
-        called("Cluster::dev");
-        self.product.dev(nodes).expect("a cluster")
-    }
-
-    pub(super) fn dev_with(
-        &self,
-        nodes: usize,
-        adjust: impl Fn(Config) -> Config,
-    ) -> Result<Cluster, String> {
-        called("Cluster::dev_with");
-        self.product.dev_with(nodes, &adjust)
-    }
-
-    pub(super) fn recoverable(&self, dir: &str) -> Result<Recoverable, diskeyval_core::host::RecoverError> {
-        called("Recoverable::open");
-        self.product.recoverable(dir.as_ref())
     }
 
     // ---- Clusters ---------------------------------------------------------------------------------
 
     /// Starts nodes that know each other, with configurations made by `adjust`, and waits until each is
     /// admitted.
-    pub(super) fn found(&self, names: &[&str], adjust: impl Fn(&str) -> Config) -> Vec<Node> {
+    pub(super) async fn found(&self, names: &[&str], adjust: impl Fn(&str) -> Config) -> Vec<Node> {
         let listeners: Vec<TcpListener> = names.iter().map(|_| free()).collect();
         let ports: Vec<u16> = listeners.iter().map(port_of).collect();
         let started = names.iter().zip(listeners).map(|(name, listener)| {
@@ -135,34 +120,42 @@ impl<'p> Fixture<'p> {
         });
         let nodes: Vec<Node> = started.collect();
         for node in &nodes {
-            node.wait_ready(AGES).expect("it takes its seat");
+            node.wait_ready(LONG_TIMEOUT).await.expect("it is admitted");
         }
         nodes
     }
 
+    /// Starts a development cluster of three nodes, with configurations made by `adjust`.
+    pub(super) fn dev(&self, adjust: impl Fn(Config) -> Config) -> Cluster<'p> {
+        let DevCluster { nodes, client } = DevCluster::prepare(3, adjust).expect("ports and certificates");
+        let nodes = nodes.into_iter().map(|(listener, config)| self.start_on(listener, config)).collect();
+        Cluster { product: self.product, nodes, client }
+    }
+
     /// Starts three nodes in memory, with default options.
-    pub(super) fn three(&self) -> Vec<Node> {
-        self.found(&NAMES, |name| self.config(name))
+    pub(super) async fn three(&self) -> Vec<Node> {
+        self.found(&NAMES, |name| self.config(name)).await
     }
 
     /// Starts nodes in memory, with adjusted options.
-    pub(super) fn found_with(&self, names: &[&str], adjust: impl Fn(&mut Config)) -> Vec<Node> {
+    pub(super) async fn found_with(&self, names: &[&str], adjust: impl Fn(&mut Config)) -> Vec<Node> {
         self.found(names, |name| {
             let mut config = self.config(name);
             adjust(&mut config);
             config
         })
+        .await
     }
 
     /// Starts a node in memory without peers, with adjusted options.
-    pub(super) fn alone_with(&self, adjust: impl Fn(&mut Config)) -> Node {
-        self.found_with(&["n1"], adjust).remove(0)
+    pub(super) async fn alone_with(&self, adjust: impl Fn(&mut Config)) -> Node {
+        self.found_with(&["n1"], adjust).await.remove(0)
     }
 
     /// Starts a node without peers, and waits until it is admitted.
-    pub(super) fn alone(&self, config: Config) -> Node {
+    pub(super) async fn alone(&self, config: Config) -> Node {
         let node = self.start(config);
-        node.wait_ready(AGES).expect("it takes its seat");
+        node.wait_ready(LONG_TIMEOUT).await.expect("it is admitted");
         node
     }
 
@@ -174,9 +167,9 @@ impl<'p> Fixture<'p> {
 pub(super) const NAMES: [&str; 3] = ["n1", "n2", "n3"];
 
 /// Returns certificates for `n1` to `n9` from a new authority.
-pub(super) fn certificates(product: &dyn Product) -> BTreeMap<NodeId, Tls> {
+pub(super) fn certificates() -> BTreeMap<NodeId, Tls> {
     let names: Vec<NodeId> = (1..=9).map(|number| id(&format!("n{number}"))).collect();
-    let tls = product.certificates(&names).unwrap_or_else(|why| panic!("no certificates: {why}"));
+    let tls = issue(&names).unwrap_or_else(|why| panic!("no certificates: {why}"));
     names.into_iter().zip(tls).collect()
 }
 
@@ -190,7 +183,7 @@ pub(super) fn member(text: &str) -> Member {
 
 /// Returns a node as a member with its listening address.
 pub(super) fn at(node: &Node) -> Member {
-    Member { node: node.id(), address: node.local_addr().to_string().parse().ok() }
+    Member { node: node.id().clone(), address: node.local_addr().to_string().parse().ok() }
 }
 
 pub(super) fn set(key: impl Into<String>, value: impl Into<String>) -> Command {
@@ -224,67 +217,85 @@ pub(super) fn knowing(config: Config, node: &Node) -> Config {
     peer(config, node.id().as_str(), node.local_addr().port())
 }
 
-pub(super) fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let end = Instant::now() + AGES;
-    while !holds() {
+/// Calls a function for one item after the other, and returns the results.
+pub(super) async fn each<I, T>(
+    items: impl IntoIterator<Item = I>,
+    mut call: impl AsyncFnMut(I) -> T,
+) -> Vec<T> {
+    let mut results = Vec::new();
+    for item in items {
+        results.push(call(item).await);
+    }
+    results
+}
+
+pub(super) async fn renew<K>(store: &Store<K>, tls: Tls) -> Result<(), RenewalError> {
+    store.reload_tls(&tls.cert, &tls.key, &tls.ca).await
+}
+
+pub(super) async fn until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
+    let end = Instant::now() + LONG_TIMEOUT;
+    while !holds().await {
         assert!(Instant::now() < end, "in vain: {what}");
-        thread::sleep(Duration::from_millis(5));
+        Blocking.sleep(Duration::from_millis(5)).await;
     }
 }
 
 /// Returns what one node reports about another, or about itself.
-pub(super) fn known(by: &Node, name: &str) -> Option<MemberStatus> {
-    by.members().expect("it runs").into_iter().find(|member| member.node_id.as_str() == name)
+pub(super) async fn known(by: &Node, name: &str) -> Option<MemberStatus> {
+    by.members().await.expect("it runs").into_iter().find(|member| member.node_id.as_str() == name)
 }
 
-pub(super) fn part(by: &Node, name: &str) -> Option<MemberRole> {
-    known(by, name).map(|member| member.part)
+pub(super) async fn part(by: &Node, name: &str) -> Option<MemberRole> {
+    known(by, name).await.map(|member| member.part)
 }
 
-pub(super) fn standing(node: &Node) -> Standing {
-    node.status().expect("it runs").standing
+pub(super) async fn standing(node: &Node) -> Standing {
+    node.status().await.expect("it runs").standing
 }
 
 /// Returns the value of a key on a node, as text.
-pub(super) fn value(node: &Node, key: &str) -> Option<String> {
-    let found = node.get(key.to_owned()).expect("read");
+pub(super) async fn value(node: &Node, key: &str) -> Option<String> {
+    let found = node.get(key.to_owned()).await.expect("read");
     found.map(|value| String::from_utf8_lossy(&value).into_owned())
 }
 
 /// Returns the index of the leader, once all nodes know it.
-pub(super) fn leader(nodes: &[Node]) -> usize {
+pub(super) async fn leader(nodes: &[Node]) -> usize {
     let mut leader = None;
-    until("all know the same leader", || {
+    until("all know the same leader", async || {
         let first = nodes[0].leader_id();
-        leader = nodes.iter().position(|node| Some(node.id()) == first);
+        leader = nodes.iter().position(|node| Some(node.id()) == first.as_ref());
         leader.is_some() && nodes.iter().all(|node| node.leader_id() == first)
-    });
+    })
+    .await;
     leader.expect("just found")
 }
 
 /// Returns the leader, and the other nodes.
-pub(super) fn split(nodes: Vec<Node>) -> (Node, Vec<Node>) {
+pub(super) async fn split(nodes: Vec<Node>) -> (Node, Vec<Node>) {
     let mut nodes = nodes;
-    let leader = leader(&nodes);
+    let leader = leader(&nodes).await;
     (nodes.remove(leader), nodes)
 }
 
-pub(super) fn end_all(nodes: &[Node]) {
-    thread::scope(|scope| {
-        for node in nodes {
-            scope.spawn(|| node.end());
-        }
-    });
+pub(super) async fn end_all(nodes: &[Node]) {
+    // Nodes that end together have nobody to hand over to, so none waits for that.
+    nodes.iter().for_each(Node::stop);
+    for node in nodes {
+        node.end().await;
+    }
 }
 
-/// Waits until a node whose peers have all ended knows no leader, and cannot be elected by a vote that is still on its
-/// way.
-pub(super) fn until_cut_off(node: &Node) {
-    until("it is cut off and knows no leader", || {
-        let status = node.status().expect("it runs");
-        let has_link = status.members.iter().any(|member| member.linked && member.node_id != node.id());
+/// Waits until a node whose peers have all ended knows no leader, and cannot be elected by a vote that is
+/// still on its way.
+pub(super) async fn until_cut_off(node: &Node) {
+    until("it is cut off and knows no leader", async || {
+        let status = node.status().await.expect("it runs");
+        let has_link = status.members.iter().any(|member| member.linked && member.node_id != *node.id());
         status.leader.is_none() && !has_link
-    });
+    })
+    .await;
 }
 
 pub(super) fn refused<T: std::fmt::Debug>(result: Result<T, Error>) -> Refusal {
@@ -302,11 +313,15 @@ pub(super) fn obstacle(result: Result<u64, Error>) -> Obstacle {
 }
 
 /// Reads events until one satisfies a condition.
-pub(super) fn wait_for_event(events: &mut Events, what: &str, mut is_wanted: impl FnMut(&Event) -> bool) {
-    let end = Instant::now() + AGES;
+pub(super) async fn wait_for_event(
+    events: &mut Events,
+    what: &str,
+    mut is_wanted: impl FnMut(&Event) -> bool,
+) {
+    let end = Instant::now() + LONG_TIMEOUT;
     loop {
         let left = end.saturating_duration_since(Instant::now());
-        let notice = events.next_timeout(left).unwrap_or_else(|| panic!("in vain: it is told {what}"));
+        let notice = events.next_timeout(left).await.unwrap_or_else(|| panic!("in vain: it is told {what}"));
         if notice.event().is_some_and(&mut is_wanted) {
             return;
         }

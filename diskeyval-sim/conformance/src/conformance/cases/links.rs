@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use diskeyval_core::{Config, DialError};
 
-use crate::conformance::AGES;
+use crate::conformance::LONG_TIMEOUT;
 use crate::conformance::cluster::{Certificates, Cluster, Plan, member, until};
 use crate::conformance::load::{Load, Reins};
 use crate::conformance::words::{Ask, Told, Trouble};
 use crate::processes::Passage;
 
 pub(super) fn torn_at_every_byte(certificates: Certificates<'_>) {
-    // Under Wine, each call on a socket goes through another process, and only a few thousand single bytes pass in a second.
+    // Under Wine, each call on a socket goes through another process, and only a few thousand single bytes
+    // pass in a second.
     const IS_SLOW: bool = cfg!(windows);
     let plan = Plan::in_memory(3).with(|config| {
         if IS_SLOW {
@@ -57,7 +58,7 @@ pub(super) fn cut_anywhere(certificates: Certificates<'_>) {
 pub(super) fn cut_again_and_again(certificates: Certificates<'_>) {
     let plan = Plan::in_memory(3).with(|config| {
         // The end of a connection has to be reported: this timeout is too long to notice it by silence.
-        config.rpc_timeout = AGES * 2;
+        config.rpc_timeout = LONG_TIMEOUT * 2;
     });
     let cluster = Cluster::start(certificates, &plan);
     let reins = Reins::default();
@@ -203,7 +204,7 @@ pub(super) fn credit_comes_back(certificates: Certificates<'_>) {
     let plan = Plan::in_memory(3).with(|config| {
         narrow(config);
         // A stalled connection is not closed before the end of this case.
-        config.rpc_timeout = AGES * 2;
+        config.rpc_timeout = LONG_TIMEOUT * 2;
     });
     let cluster = Cluster::start(certificates, &plan);
     let (leader, others) = cluster.split();

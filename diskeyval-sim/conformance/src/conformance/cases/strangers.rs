@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::time::Duration;
 
-use crate::conformance::AGES;
+use crate::conformance::LONG_TIMEOUT;
 use crate::conformance::cluster::{Certificates, Cluster, Plan, member, name, until};
 use crate::processes::Passage;
 
@@ -20,7 +20,7 @@ pub(super) fn strangers(certificates: Certificates<'_>) {
     let hello = [&[0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xfc, 0x03, 0x03][..], &garbage].concat();
     let knock = |which: usize| {
         let stream = TcpStream::connect(cluster.addresses[which]).expect("it listens");
-        stream.set_read_timeout(Some(AGES)).expect("a timeout");
+        stream.set_read_timeout(Some(LONG_TIMEOUT)).expect("a timeout");
         stream
     };
     let mut silent = Vec::new();

@@ -12,7 +12,7 @@ use super::issuer::PEER;
 use super::subject::{Subject, World};
 use super::talk::Hello;
 use super::test_peer::{Conversation, End, TestListener, receive};
-use crate::conformance::AGES;
+use crate::conformance::LONG_TIMEOUT;
 use crate::processes::{free_address, lock};
 
 /// The number of random samples.
@@ -21,27 +21,32 @@ const MANY: usize = 1000;
 pub(super) const CASES: &[HandshakeCase] = &[
     HandshakeCase {
         name: "another-name-in-the-hello",
-        demand: "Each of 1000 random names that differ from the certificate is refused in a hello, and so is a wrong name in a welcome.",
+        demand: "Each of 1000 random names that differ from the certificate is refused in a hello, and so is \
+                 a wrong name in a welcome.",
         run: another_name_in_the_hello,
     },
     HandshakeCase {
         name: "damaged-certificates",
-        demand: "Each of 1000 valid certificates with a few bytes changed, removed or duplicated is refused, and the node continues.",
+        demand: "Each of 1000 valid certificates with a few bytes changed, removed or duplicated is refused, \
+                 and the node continues.",
         run: damaged_certificates,
     },
     HandshakeCase {
         name: "renewed-while-connected",
-        demand: "A peer connects with a new certificate and key while its old connection is open: the new connection replaces the old one, which gets the reason.",
+        demand: "A peer connects with a new certificate and key while its old connection is open: the new \
+                 connection replaces the old one, which gets the reason.",
         run: renewed_while_connected,
     },
     HandshakeCase {
         name: "two-clusters-of-one-authority",
-        demand: "A peer of a cluster with another name or id is refused in the handshake, in both directions, with the reason; one that claims our name and id is not.",
+        demand: "A peer of a cluster with another name or id is refused in the handshake, in both \
+                 directions, with the reason; one that claims our name and id is not.",
         run: two_clusters_of_one_authority,
     },
     HandshakeCase {
         name: "a-removed-member",
-        demand: "A removed node still has a valid certificate, and learns that it was removed; a node that was never a member learns that.",
+        demand: "A removed node still has a valid certificate, and learns that it was removed; a node that \
+                 was never a member learns that.",
         run: a_removed_member,
     },
 ];
@@ -86,7 +91,7 @@ fn another_name_in_the_hello(world: &World<'_>) {
             continue;
         }
         let hello = Hello { node: claimed.clone(), ..Hello::of(PEER, [name, PEER]) };
-        let end = Conversation::dial(subject.address, config.clone()).meet(&hello, || false);
+        let end = Conversation::dial(subject.address, config.clone()).handshake_until(&hello, || false);
         let expected = format!("its hello says {claimed}, its certificate does not");
         assert_eq!(end, Some(End::Goodbye(expected)), "number {number}");
     }
@@ -124,11 +129,11 @@ fn damaged_certificates(world: &World<'_>) {
             continue;
         }
         let config = Arc::new(world.issuer.client(Some(&damaged)));
-        let end = Conversation::dial(subject.address, config).meet(&hello, || false);
+        let end = Conversation::dial(subject.address, config).handshake_until(&hello, || false);
         assert!(matches!(end, Some(End::Alert(_))), "number {number}: {end:?}");
     }
     let mut good = Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&by_uri))));
-    assert_eq!(good.meet(&hello, || subject.is_linked(PEER)), None);
+    assert_eq!(good.handshake_until(&hello, || subject.is_linked(PEER)), None);
     drop((good, listener));
     subject.stop();
 }
@@ -143,12 +148,12 @@ fn renewed_while_connected(world: &World<'_>) {
         Conversation::dial(subject.address, Arc::new(config))
     };
     let mut old = dial();
-    assert_eq!(old.meet(&hello, || subject.is_linked(PEER)), None);
+    assert_eq!(old.handshake_until(&hello, || subject.is_linked(PEER)), None);
     let mut new = dial();
     let mut told = None;
     subject.until("the old one is told", || {
         let _ = new.step(&hello);
-        told = old.hear().err();
+        told = old.next_message().err();
         told.is_some()
     });
     assert_eq!(told, Some(End::Goodbye("another connection to the same node is kept".into())));
@@ -177,7 +182,7 @@ fn with_stopped_peer(
     let mut conversation = Conversation::dial(subject.address, Arc::new(config));
     // A node sends its own hello before it checks that of the peer.
     let asking = Hello { cluster_name: "?".into(), ..Hello::of(PEER, [name, PEER]) };
-    conversation.meet(&asking, || false);
+    conversation.handshake_until(&asking, || false);
     let its = conversation.theirs.clone().expect("a welcome");
     assert!(its.cluster.is_some(), "it is founded");
     (subject, its, there)
@@ -207,13 +212,13 @@ fn two_clusters_of_one_authority(world: &World<'_>) {
         drop(listener);
         let mut conversation =
             Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&credentials))));
-        let end = conversation.meet(&hello, || subject.is_linked(PEER));
-        subject.turned(Refused(words), end.as_ref());
+        let end = conversation.handshake_until(&hello, || subject.is_linked(PEER));
+        subject.check_inbound(Refused(words), end.as_ref());
     }
     // The cluster's name and id are no secrets.
     let mut liar = Conversation::dial(subject.address, Arc::new(world.issuer.client(Some(&credentials))));
-    let end = liar.meet(&ours, || subject.is_linked(PEER));
-    subject.turned(Linked, end.as_ref());
+    let end = liar.handshake_until(&ours, || subject.is_linked(PEER));
+    subject.check_inbound(Linked, end.as_ref());
     drop(liar);
     subject.stop();
 }
@@ -223,7 +228,7 @@ fn a_removed_member(world: &World<'_>) {
     let (subject, its, _) = with_stopped_peer(world, name, |subject| {
         let node = NodeId::new(PEER).expect("a good name");
         let change = Request::ChangeMembers { change: MemberChange::Remove { node } };
-        let answer = subject.node.ask(change, AGES);
+        let answer = subject.node.ask(change, LONG_TIMEOUT);
         assert!(matches!(answer, Answer::MembersChanged(Ok(_))), "{answer:?}");
     });
     let dial =
@@ -237,11 +242,11 @@ fn a_removed_member(world: &World<'_>) {
         configuration: (1, 1),
         ..its
     };
-    let end = dial(world.issuer.leaf(|_| {})).meet(&was, || subject.is_linked(PEER));
-    subject.turned(Refused("it was removed from this cluster"), end.as_ref());
+    let end = dial(world.issuer.leaf(|_| {})).handshake_until(&was, || subject.is_linked(PEER));
+    subject.check_inbound(Refused("it was removed from this cluster"), end.as_ref());
     let never = Hello { node: "node-2".into(), seated: None, named: None, ..was };
-    let end =
-        dial(world.issuer.by_uri("spiffe://diskeyval/node-2")).meet(&never, || subject.is_linked("node-2"));
-    subject.turned(Refused("it is not a member of this cluster"), end.as_ref());
+    let end = dial(world.issuer.by_uri("spiffe://diskeyval/node-2"))
+        .handshake_until(&never, || subject.is_linked("node-2"));
+    subject.check_inbound(Refused("it is not a member of this cluster"), end.as_ref());
     subject.stop();
 }

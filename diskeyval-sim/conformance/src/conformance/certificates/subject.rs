@@ -11,7 +11,7 @@ use super::issuer::{Issuer, PEER};
 use super::test_peer::End;
 use super::{Log, log};
 use crate::conformance::cluster::until;
-use crate::conformance::{AGES, Node};
+use crate::conformance::{LONG_TIMEOUT, Node};
 use crate::processes::free_address;
 
 /// What a status says of a member that was dialled without a result so far.
@@ -59,7 +59,7 @@ impl Subject {
     }
 
     pub(super) fn status(&self) -> Value {
-        match self.node.ask(Request::Status, AGES) {
+        match self.node.ask(Request::Status, LONG_TIMEOUT) {
             Answer::Status(status) => serde_json::to_value(&status).expect("a status has a text"),
             other => panic!("{} tells no status: {other:?}", self.name),
         }
@@ -81,7 +81,7 @@ impl Subject {
 
     /// Checks the result of dialling [`PEER`], at the first attempt. If it fails, the status must give the
     /// reason.
-    pub(super) fn dials(&self, verdict: Verdict) {
+    pub(super) fn check_outbound(&self, verdict: Verdict) {
         let mut found = Value::Null;
         self.until("something comes of dialling", || {
             found = self.of_member(PEER);
@@ -97,19 +97,19 @@ impl Subject {
 
     /// Checks the result for a peer that has dialled. A refusal is sent as an alert or a goodbye, and logged
     /// with its reason.
-    pub(super) fn turned(&self, verdict: Verdict, end: Option<&End>) {
+    pub(super) fn check_inbound(&self, verdict: Verdict, end: Option<&End>) {
         match (verdict, end) {
             (Verdict::Linked, None) => {}
             (Verdict::Refused(words), Some(End::Goodbye(why))) if why.contains(words) => {}
             (Verdict::Refused(words), Some(End::Alert(_))) | (Verdict::CutOff(words), Some(End::HungUp)) => {
-                self.says(words);
+                self.check_logged(words);
             }
             _ => panic!("it is wanted to be {verdict:?}, and its end was {end:?}: {:?}", log::of(&self.name)),
         }
     }
 
     /// Checks that the node has logged this reason, if its adapter logs reasons.
-    pub(super) fn says(&self, words: &str) {
+    pub(super) fn check_logged(&self, words: &str) {
         if self.log == Log::Tracing {
             self.until(&format!("{words:?} is said, and not {:?}", log::of(&self.name)), || {
                 log::has_said(&self.name, words)

@@ -1,5 +1,5 @@
 //! The few messages of the protocol that a test peer needs, as [the manual](https://docs.rs/diskeyval-core)
-//! describes them (`docs/src/wire-format.md`). The suite deliberately does not use the definitions of the
+//! describes them (`docs/internals/wire-format.md`). The suite deliberately does not use the definitions of the
 //! core.
 
 use serde::{Deserialize, Serialize};
@@ -58,7 +58,7 @@ impl Hello {
 
 /// A frame, as far as test peers need it.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Word {
+pub(super) enum Message {
     Hello(Hello),
     Welcome(Hello),
     Confirm,
@@ -66,32 +66,32 @@ pub(super) enum Word {
     Other,
 }
 
-impl Word {
+impl Message {
     pub(super) fn to_frame(&self) -> Vec<u8> {
         let body = match self {
-            Word::Hello(hello) => postcard::to_allocvec(&(0_u32, hello)),
-            Word::Welcome(hello) => postcard::to_allocvec(&(1_u32, VERSION, hello)),
-            Word::Confirm => postcard::to_allocvec(&2_u32),
-            Word::Goodbye(reason) => postcard::to_allocvec(&(3_u32, reason)),
-            Word::Other => postcard::to_allocvec(&4_u32),
+            Message::Hello(hello) => postcard::to_allocvec(&(0_u32, hello)),
+            Message::Welcome(hello) => postcard::to_allocvec(&(1_u32, VERSION, hello)),
+            Message::Confirm => postcard::to_allocvec(&2_u32),
+            Message::Goodbye(reason) => postcard::to_allocvec(&(3_u32, reason)),
+            Message::Other => postcard::to_allocvec(&4_u32),
         };
         let body = body.expect("it can be written");
         [&u32::try_from(body.len()).expect("short").to_le_bytes(), &body[..]].concat()
     }
 
     /// Removes the first complete frame from the received bytes.
-    pub(super) fn take_from(received: &mut Vec<u8>) -> Option<Word> {
+    pub(super) fn take_from(received: &mut Vec<u8>) -> Option<Message> {
         let length: [u8; 4] = received.get(..4)?.try_into().ok()?;
         let length = u32::from_le_bytes(length) as usize;
         let body = received.get(4..4 + length)?;
         let word = match postcard::take_from_bytes::<u32>(body) {
-            Ok((0, rest)) => postcard::from_bytes(rest).map(Word::Hello),
+            Ok((0, rest)) => postcard::from_bytes(rest).map(Message::Hello),
             Ok((1, rest)) => {
-                postcard::from_bytes::<(u16, Hello)>(rest).map(|(_, hello)| Word::Welcome(hello))
+                postcard::from_bytes::<(u16, Hello)>(rest).map(|(_, hello)| Message::Welcome(hello))
             }
-            Ok((2, _)) => Ok(Word::Confirm),
-            Ok((3, rest)) => postcard::from_bytes(rest).map(Word::Goodbye),
-            _ => Ok(Word::Other),
+            Ok((2, _)) => Ok(Message::Confirm),
+            Ok((3, rest)) => postcard::from_bytes(rest).map(Message::Goodbye),
+            _ => Ok(Message::Other),
         };
         let word = word.unwrap_or_else(|why| panic!("a node says what nobody understands: {why}"));
         received.drain(..4 + length);

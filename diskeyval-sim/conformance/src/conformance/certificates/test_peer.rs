@@ -12,8 +12,8 @@ use rustls::{
     AlertDescription, ClientConfig, ClientConnection, Connection, Error, ServerConfig, ServerConnection,
 };
 
-use super::talk::{Hello, Word};
-use crate::conformance::AGES;
+use super::talk::{Hello, Message};
+use crate::conformance::LONG_TIMEOUT;
 use crate::processes::lock;
 
 /// How a connection ended for the test peer.
@@ -49,7 +49,7 @@ impl Conversation {
         Conversation { tls, socket, received: Vec::new(), theirs: None, has_said_hello: false }
     }
 
-    pub(super) fn say(&mut self, word: &Word) -> Result<(), End> {
+    pub(super) fn send(&mut self, word: &Message) -> Result<(), End> {
         self.tls.writer().write_all(&word.to_frame()).map_err(|_| End::HungUp)?;
         self.flush()
     }
@@ -65,16 +65,16 @@ impl Conversation {
     }
 
     /// Returns the next message; `None` if nothing came for a moment.
-    pub(super) fn hear(&mut self) -> Result<Option<Word>, End> {
+    pub(super) fn next_message(&mut self) -> Result<Option<Message>, End> {
         self.flush()?;
         let mut is_over = false;
-        let mut word = Word::take_from(&mut self.received);
+        let mut word = Message::take_from(&mut self.received);
         if word.is_none() {
             is_over = !self.receive()?;
-            word = Word::take_from(&mut self.received);
+            word = Message::take_from(&mut self.received);
         }
         match word {
-            Some(Word::Goodbye(reason)) => Err(End::Goodbye(reason)),
+            Some(Message::Goodbye(reason)) => Err(End::Goodbye(reason)),
             Some(word) => Ok(Some(word)),
             None if is_over => Err(End::HungUp),
             None => Ok(None),
@@ -105,10 +105,10 @@ impl Conversation {
         Ok(is_open)
     }
 
-    /// Does a complete handshake like a node, until the connection ends or `enough` returns `true`.
-    pub(super) fn meet(&mut self, hello: &Hello, enough: impl Fn() -> bool) -> Option<End> {
-        let end = Instant::now() + AGES;
-        while !enough() {
+    /// Does a complete handshake like a node, until the connection ends or `is_done` returns `true`.
+    pub(super) fn handshake_until(&mut self, hello: &Hello, is_done: impl Fn() -> bool) -> Option<End> {
+        let end = Instant::now() + LONG_TIMEOUT;
+        while !is_done() {
             assert!(Instant::now() < end, "nothing comes of it");
             if let Err(end) = self.step(hello) {
                 return Some(end);
@@ -118,21 +118,21 @@ impl Conversation {
     }
 
     /// Does one step of the handshake. Returns the message that arrived, if any.
-    pub(super) fn step(&mut self, hello: &Hello) -> Result<Option<Word>, End> {
+    pub(super) fn step(&mut self, hello: &Hello) -> Result<Option<Message>, End> {
         let dials = matches!(self.tls, Connection::Client(_));
         if dials && !self.has_said_hello {
             self.has_said_hello = true;
-            self.say(&Word::Hello(hello.clone()))?;
+            self.send(&Message::Hello(hello.clone()))?;
         }
-        let heard = self.hear()?;
+        let heard = self.next_message()?;
         match &heard {
-            Some(Word::Welcome(theirs)) if dials => {
+            Some(Message::Welcome(theirs)) if dials => {
                 self.theirs = Some(theirs.clone());
-                self.say(&Word::Confirm)?;
+                self.send(&Message::Confirm)?;
             }
-            Some(Word::Hello(theirs)) if !dials => {
+            Some(Message::Hello(theirs)) if !dials => {
                 self.theirs = Some(theirs.clone());
-                self.say(&Word::Welcome(hello.clone()))?;
+                self.send(&Message::Welcome(hello.clone()))?;
             }
             _ => {}
         }
@@ -189,7 +189,7 @@ pub(super) fn receive(
     move |socket, is_over| {
         let tls = ServerConnection::new(config.clone()).expect("a session");
         let mut conversation = Conversation::on(socket, tls.into());
-        if let Some(end) = conversation.meet(&hello, is_over) {
+        if let Some(end) = conversation.handshake_until(&hello, is_over) {
             lock(&ends).push(end);
         }
     }

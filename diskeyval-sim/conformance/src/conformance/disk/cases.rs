@@ -9,7 +9,7 @@ use diskeyval_host::{DiskBackend, DiskReport};
 use super::{Disk, Scripted};
 
 /// A timeout that even a busy machine does not reach.
-const AGES: Duration = Duration::from_secs(60);
+const LONG_TIMEOUT: Duration = Duration::from_secs(60);
 
 const SEGMENT: FileName = FileName::Segment(1);
 
@@ -34,7 +34,7 @@ fn order(disk: &mut impl Disk, batch: impl IntoIterator<Item = DiskOp>) {
 
 /// Lets the disk work until a condition holds for the results so far.
 fn until(disk: &mut impl Disk, mut holds: impl FnMut(&[DiskReport]) -> bool) -> Vec<DiskReport> {
-    let (mut told, end) = (Vec::new(), Instant::now() + AGES);
+    let (mut told, end) = (Vec::new(), Instant::now() + LONG_TIMEOUT);
     while !holds(&told) {
         assert!(Instant::now() < end, "waited for ages: {told:?}");
         told.append(&mut disk.turn());
@@ -70,7 +70,7 @@ pub fn queued_operations_are_finished_before_the_end<D: Disk>() {
     for _ in 0..3 {
         results.send(DONE).expect("heard");
     }
-    assert!(disk.finish(AGES).is_some());
+    assert!(disk.finish(LONG_TIMEOUT).is_some());
     assert_eq!(begun.try_iter().count(), 3);
 }
 
@@ -82,7 +82,7 @@ pub fn a_disk_that_hangs_does_not_block_the_end<D: Disk>() {
     assert_eq!(disk.finish(Duration::from_millis(20)), None);
     // When the operation returns, the disk is released.
     drop(results);
-    assert_eq!(begun.recv_timeout(AGES), Err(RecvTimeoutError::Disconnected));
+    assert_eq!(begun.recv_timeout(LONG_TIMEOUT), Err(RecvTimeoutError::Disconnected));
 }
 
 pub fn a_panic_fails_only_one_operation<D: Disk>() {
@@ -95,7 +95,7 @@ pub fn a_panic_fails_only_one_operation<D: Disk>() {
     }
     let mut disk: D = start(Panicking);
     order(&mut disk, [DiskOp::List, sync()]);
-    let reports = disk.finish(AGES).expect("it does not hang");
+    let reports = disk.finish(LONG_TIMEOUT).expect("it does not hang");
     assert!(
         matches!(&reports[..], [(OpId(1), Err(DiskError::Failed(why))), (OpId(2), Ok(DiskDone::Done))]
             if why.contains("on purpose")),

@@ -8,7 +8,7 @@ use std::sync::mpsc::{self, Receiver};
 
 use diskeyval_core::Config;
 use diskeyval_core::host::{raise_file_limit, wait};
-use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
+use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 
 use super::cases::{connect, is_closed};
 use super::{PATIENCE, Running, Start, replicas, single, until};
@@ -64,8 +64,7 @@ fn spawn(role: &str, config: &Config) -> (Child, Receiver<Option<String>>) {
 }
 
 fn terminate(child: &Child) {
-    let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw).expect("the id of a process");
-    kill_process(pid, Signal::TERM).expect("the process runs");
+    child.process().signal(Signal::TERM).expect("the process runs");
     let status = child.wait(PATIENCE).expect("the process ends");
     assert_eq!(status.signal(), Some(Signal::TERM.as_raw()), "{status}");
 }

@@ -9,7 +9,7 @@ use diskeyval_core::identity::Identity;
 use diskeyval_core::{CloseReason, DialError};
 
 use super::Connections;
-use super::rig::{AGES, Ca, Raw, Rig, connect, id, pair, pattern, strangers, until, with_raw};
+use super::rig::{Ca, LONG_TIMEOUT, Raw, Rig, connect, id, pair, pattern, strangers, until, with_raw};
 
 pub fn bytes_are_transferred_in_both_directions_and_counted<C: Connections>() {
     let ca = Ca::new();
@@ -161,7 +161,7 @@ pub fn a_silent_unauthenticated_connection_times_out<C: Connections>() {
 
 pub fn the_oldest_unauthenticated_connection_is_closed_if_there_are_too_many<C: Connections>() {
     let ca = Ca::new();
-    let mut rig = Rig::<C>::with(&ca, "a", AGES, 2);
+    let mut rig = Rig::<C>::with(&ca, "a", LONG_TIMEOUT, 2);
     let mut silent: Vec<_> = (0..3)
         .map(|_| {
             let tcp = connect(rig.port);
@@ -211,7 +211,7 @@ pub fn a_closing_connection_makes_room_for_a_new_one<C: Connections>() {
 
 pub fn all_connections_are_accepted_even_if_one_turn_is_not_enough<C: Connections>() {
     let ca = Ca::new();
-    let mut rig = Rig::<C>::with(&ca, "a", AGES, 1000);
+    let mut rig = Rig::<C>::with(&ca, "a", LONG_TIMEOUT, 1000);
     let waiting: Vec<_> = (0..100).map(|_| connect(rig.port)).collect();
     until([&mut rig], "all are in", |[rig]| rig.net.strangers() == waiting.len());
 }
@@ -263,7 +263,7 @@ pub fn a_peer_that_vanishes_without_closing_is_noticed<C: Connections>() {
 /// Dials, and returns why that has failed.
 fn failure<C: Connections>(rig: &mut Rig<C>, host: &str, port: u16) -> DialError {
     rig.told.clear();
-    rig.dial(host, port, AGES);
+    rig.dial(host, port, LONG_TIMEOUT);
     until([&mut *rig], "the dial has failed", |[rig]| rig.dial_failed().is_some());
     rig.dial_failed().expect("just seen")
 }
@@ -293,16 +293,16 @@ pub fn a_name_is_resolved_and_all_its_addresses_are_tried<C: Connections>() {
     let ca = Ca::new();
     let (mut a, mut b) = (Rig::<C>::new(&ca, "a"), Rig::<C>::new(&ca, "b"));
     // If this name also stands for ::1, no process listens there.
-    a.dial("localhost", b.port, AGES);
+    a.dial("localhost", b.port, LONG_TIMEOUT);
     until([&mut a, &mut b], "it is open", |[a, _]| a.opened().is_some());
 }
 
 pub fn ipv6_works<C: Connections>() {
     let Ok(listener) = TcpListener::bind("[::1]:0") else { return };
     let ca = Ca::new();
-    let mut b = Rig::<C>::on(listener, &ca, "b", AGES, &strangers(64));
+    let mut b = Rig::<C>::on(listener, &ca, "b", LONG_TIMEOUT, &strangers(64));
     let mut a = Rig::<C>::new(&ca, "a");
-    a.dial("::1", b.port, AGES);
+    a.dial("::1", b.port, LONG_TIMEOUT);
     until([&mut a, &mut b], "both are open", |[a, b]| a.opened().is_some() && b.opened().is_some());
 }
 
@@ -311,7 +311,7 @@ pub fn renewing_certificates_aborts_handshakes_in_progress<C: Connections>() {
     let (ca, other) = (Ca::new(), Ca::new());
     let mut rig = Rig::<C>::new(&ca, "a");
     let silent = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    rig.dial("127.0.0.1", silent.local_addr().expect("bound").port(), AGES);
+    rig.dial("127.0.0.1", silent.local_addr().expect("bound").port(), LONG_TIMEOUT);
     let mut knocking = TcpStream::connect(("127.0.0.1", rig.port)).expect("connected");
     until([&mut rig], "both have begun", |[rig]| rig.net.count() == 2);
     assert!(rig.dial_failed().is_none());
@@ -323,6 +323,6 @@ pub fn renewing_certificates_aborts_handshakes_in_progress<C: Connections>() {
 
     // Later connections use the new certificates.
     let mut b = Rig::<C>::new(&other, "b");
-    b.dial("127.0.0.1", rig.port, AGES);
+    b.dial("127.0.0.1", rig.port, LONG_TIMEOUT);
     until([&mut rig, &mut b], "they meet", |[a, b]| a.opened().is_some() && b.opened().is_some());
 }

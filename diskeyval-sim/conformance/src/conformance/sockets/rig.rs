@@ -14,7 +14,7 @@ use rustls::ClientConnection;
 use super::Connections;
 
 /// A timeout that even a busy machine does not reach.
-pub(super) const AGES: Duration = Duration::from_secs(60);
+pub(super) const LONG_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) struct Ca(Authority);
 
@@ -43,7 +43,7 @@ pub(super) struct Rig<C> {
 
 impl<C: Connections> Rig<C> {
     pub(super) fn new(ca: &Ca, node: &str) -> Rig<C> {
-        Rig::with(ca, node, AGES, 64)
+        Rig::with(ca, node, LONG_TIMEOUT, 64)
     }
 
     pub(super) fn with(ca: &Ca, node: &str, handshake: Duration, max_strangers: usize) -> Rig<C> {
@@ -124,7 +124,7 @@ pub(super) fn until<C: Connections, const N: usize>(
     what: &str,
     mut holds: impl FnMut([&mut Rig<C>; N]) -> bool,
 ) {
-    let end = Instant::now() + AGES;
+    let end = Instant::now() + LONG_TIMEOUT;
     let mut rigs = rigs;
     loop {
         for rig in &mut rigs {
@@ -141,7 +141,7 @@ pub(super) fn until<C: Connections, const N: usize>(
 /// either side.
 pub(super) fn pair<C: Connections>(ca: &Ca) -> (Rig<C>, Rig<C>, ConnId, ConnId) {
     let (mut a, mut b) = (Rig::new(ca, "a"), Rig::new(ca, "b"));
-    a.dial("127.0.0.1", b.port, AGES);
+    a.dial("127.0.0.1", b.port, LONG_TIMEOUT);
     until([&mut a, &mut b], "both are open", |[a, b]| a.opened().is_some() && b.opened().is_some());
     let (at_a, who, origin) = a.opened().expect("open");
     assert_eq!((who, origin), (Identity::Node(id("b")), Origin::Dialled(DialId(7))));
@@ -177,7 +177,7 @@ impl Raw {
     }
 
     pub(super) fn shake_hands<C: Connections>(&mut self, rig: &mut Rig<C>) {
-        let end = Instant::now() + AGES;
+        let end = Instant::now() + LONG_TIMEOUT;
         while self.session.is_handshaking() || self.session.wants_write() {
             while self.session.wants_write() {
                 self.session.write_tls(&mut self.tcp).expect("small enough to be taken");
@@ -198,7 +198,7 @@ impl Raw {
 
 /// Returns a rig with an open connection from a raw client, and the number of that connection.
 pub(super) fn with_raw<C: Connections>(ca: &Ca, limits: &Limits) -> (Rig<C>, Raw, ConnId) {
-    let mut rig = Rig::limited(ca, "a", AGES, limits);
+    let mut rig = Rig::limited(ca, "a", LONG_TIMEOUT, limits);
     let mut raw = Raw::connect(ca, rig.port);
     raw.shake_hands(&mut rig);
     until([&mut rig], "it is open", |[rig]| rig.opened().is_some());

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use diskeyval_proto::mutants::{ALL, Mutant, WAITING, arm, hits};
+use diskeyval_sim::internal::draw::kinds::Seed;
 use diskeyval_sim::internal::draw::{FIRST_UNDER_LOAD, Wishes, plan_of};
 
 use super::disk::By;
@@ -28,10 +29,12 @@ pub(crate) fn mutants(args: &MutantsArgs) -> Result<ExitCode, Failure> {
         Some(names) => names.split(',').map(find).collect::<Result<Vec<_>, _>>()?,
         None => {
             let waiting: Vec<&str> = WAITING.iter().map(|mutant| mutant.name()).collect();
-            say(format_args!(
-                "not tried until there is a level that the release before lacks: {}",
-                waiting.join(",")
-            ));
+            if !waiting.is_empty() {
+                say(format_args!(
+                    "not tried until there is a level that the release before lacks: {}",
+                    waiting.join(",")
+                ));
+            }
             ALL.iter().copied().filter(|mutant| !WAITING.contains(mutant)).collect()
         }
     };
@@ -173,7 +176,7 @@ fn look_at(mutant: Mutant, args: &MutantsArgs) -> Result<ExitCode, Failure> {
     let (plan, command) = match &args.file {
         Some(file) => (read_plan(file)?, format!("{only} --file {}", file.display())),
         None => match killing_run(mutant, args)? {
-            Case::Seed(seed) => (plan_of(seed, &Wishes::default()), format!("{only} --seed {seed}")),
+            Case::Seed(seed) => (plan_of(seed, &Wishes::default()), format!("{only} --seed {}", Seed(seed))),
             Case::Schedule { name, noise } => (kept_plan(&name, noise)?, format!("{only} --trace -")),
             Case::Disk(..) => unreachable!("only seeds and schedules were searched"),
         },

@@ -5,10 +5,12 @@ use std::fs;
 use std::path::{self, Path, PathBuf};
 
 use diskeyval_proto::mutants::Mutant;
+use diskeyval_sim::internal::draw::kinds::Seed;
 use diskeyval_sim::plan::Plan;
 
 use super::disk::By;
 use crate::exit::Failure;
+use crate::input::read_text;
 use crate::run::read_plan;
 use crate::shrink::with_comment;
 
@@ -18,7 +20,7 @@ const SCHEDULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/schedules");
 /// One run that may find a mutant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Case {
-    /// Written `12`.
+    /// Written `12`, or with its kind of run: `discovery:12`.
     Seed(u64),
     /// A kept schedule: `file:NAME`, or `file:NAME@12` with another noise than its own. `file:./NAME` lies beside the hints.
     Schedule { name: String, noise: Option<u64> },
@@ -38,7 +40,7 @@ impl Hints {
     /// Reads this file, or `recorded.txt`.
     pub(super) fn read(file: Option<&Path>) -> Result<Hints, Failure> {
         let file = file.unwrap_or(Path::new(RECORDED));
-        let text = fs::read_to_string(file).map_err(|error| Failure::of_file(file, error))?;
+        let text = read_text(file).map_err(|error| Failure::of_file(file, error))?;
         let absolute = path::absolute(file).map_err(|error| Failure::of_file(file, error))?;
         let folder = format!("{}/", absolute.parent().unwrap_or(&absolute).display());
         Ok(Hints { file: file.into(), folder, lines: text.lines().map(Into::into).collect() })
@@ -93,14 +95,13 @@ pub(super) fn kept_plan(name: &str, noise: Option<u64>) -> Result<Plan, Failure>
 impl Case {
     fn parse(word: &str) -> Option<Case> {
         match word.split_once(':') {
-            None => word.parse().ok().map(Case::Seed),
             Some(("image", number)) => Some(Case::Disk(By::Images, number.parse().ok()?)),
             Some(("rot", number)) => Some(Case::Disk(By::Rot, number.parse().ok()?)),
             Some(("file", rest)) => Some(match rest.split_once('@') {
                 Some((name, noise)) => Case::Schedule { name: name.into(), noise: Some(noise.parse().ok()?) },
                 None => Case::Schedule { name: rest.into(), noise: None },
             }),
-            Some(_) => None,
+            _ => word.parse().ok().map(|Seed(seed)| Case::Seed(seed)),
         }
     }
 }
@@ -108,7 +109,7 @@ impl Case {
 impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&match self {
-            Case::Seed(seed) => seed.to_string(),
+            Case::Seed(seed) => Seed(*seed).to_string(),
             Case::Schedule { name, noise: None } => format!("file:{name}"),
             Case::Schedule { name, noise: Some(noise) } => format!("file:{name}@{noise}"),
             Case::Disk(By::Images, number) => format!("image:{number}"),

@@ -6,9 +6,9 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use diskeyval_proto::mutants::{Mutant, arm, hits};
-use diskeyval_sim::internal::draw::{FIRST_UNDER_LOAD, WITH_DISCOVERY, Wishes};
+use diskeyval_sim::internal::draw::Wishes;
+use diskeyval_sim::internal::draw::kinds::KINDS;
 use diskeyval_sim::internal::hunt::{Quarry, hunt, run_seed};
-use diskeyval_sim::internal::procedures;
 use diskeyval_sim::internal::run::{Wanted, run_without};
 
 use super::disk::By;
@@ -17,17 +17,6 @@ use super::time_limit::TimeLimit;
 use crate::args::SeedsToTry;
 use crate::exit::{Failure, say};
 use crate::hunt::{SEARCHED, in_parts};
-
-/// The kinds of seeds: standard runs, runs under load, with programs, with discovery, under pressure, with stops, and with `init`.
-const KINDS: [Range<u64>; 7] = [
-    0..FIRST_UNDER_LOAD,
-    FIRST_UNDER_LOAD..procedures::FIRST,
-    procedures::FIRST..2 * procedures::FIRST,
-    WITH_DISCOVERY,
-    WITH_DISCOVERY.end..WITH_DISCOVERY.end + (1 << 60),
-    WITH_DISCOVERY.end + (1 << 60)..WITH_DISCOVERY.end + (2 << 60),
-    WITH_DISCOVERY.end + (2 << 60)..WITH_DISCOVERY.end + (3 << 60),
-];
 
 /// A space is given up after so many of its cases have failed without the mutant, too.
 const MOST_UNSOUND: usize = 10;
@@ -50,7 +39,8 @@ impl Space {
             spaces.push(Space::Seeds(seeds.range()));
             return spaces;
         };
-        let (mut kinds, mut disks) = (KINDS.to_vec(), vec![By::Images, By::Rot]);
+        let mut kinds = KINDS.map(|(_, seeds)| seeds);
+        let mut disks = vec![By::Images, By::Rot];
         match hint {
             Some(Case::Seed(seed)) => kinds.sort_by_key(|kind| !kind.contains(seed)),
             Some(Case::Schedule { name, .. }) => spaces.push(Space::Noises(name.clone(), 0..count)),

@@ -219,6 +219,6 @@ impl Outside {
 impl Pending {
     /// Returns the oldest state that may be read.
     fn oldest_state(&self, read: Read) -> u64 {
-        if read == Read::Local { self.seen } else { self.seen.max(self.then.committed) }
+        self.seen.max(self.then.oldest_state(read))
     }
 }

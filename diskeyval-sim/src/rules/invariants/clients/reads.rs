@@ -49,7 +49,18 @@ impl Clients {
                 )
             });
         }
-        if read != Read::Local {
+        if let Read::AtLeast(_) = read {
+            let from = then.oldest_state(read);
+            if self.store.found_at(key, found, from, self.store.applied()).is_none() {
+                findings.broken("E8", || {
+                    format!(
+                        "{} reads {}, which is older than the revision {from} that was asked for",
+                        name(node),
+                        Found(found)
+                    )
+                });
+            }
+        } else if read != Read::Local {
             let (Then { seen, committed: before }, committed) = (then, self.store.applied());
             match self.store.found_at(key, found, seen, committed) {
                 Some(at) => self.seen = self.seen.max(at),

@@ -50,7 +50,7 @@ impl Clients {
                 format!("{node} returns keys that differ from the state at revision {revision}; it has applied {before} to {applied}")
             });
         }
-        if read != Read::Local && revision < then.committed {
+        if revision < then.oldest_state(read) {
             findings.broken("E8", || {
                 let (node, before) = (name(node), then.committed);
                 format!(

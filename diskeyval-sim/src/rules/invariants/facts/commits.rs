@@ -25,12 +25,8 @@ impl Facts {
             if leads {
                 self.extend(at, place, vitals.term.0, findings);
             } else {
-                findings.broken("S7", || {
-                    let (node, commit) = (name(at), vitals.commit);
-                    format!(
-                        "{node} has the commit index {commit}, but no leader has committed beyond {known}"
-                    )
-                });
+                self.check_first_follower(at, place, findings);
+                self.extend(at, place, self.tree.entry(place).term, findings);
             }
         } else if index > 0 && self.committed_entry(index) != Some(place) {
             findings.broken("S7", || {
@@ -65,7 +61,7 @@ impl Facts {
         }
     }
 
-    /// Handles that a leader is the first to commit up to here.
+    /// Handles that a node is the first to commit up to here.
     fn extend(&mut self, at: usize, place: Place, term: u64, findings: &mut Findings) {
         let known = self.committed_up_to();
         let mut fresh = Vec::new();

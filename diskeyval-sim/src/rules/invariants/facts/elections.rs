@@ -16,6 +16,8 @@ pub(super) struct Leadership {
     pub(super) first: u64,
     /// The end of its log, which it never truncates.
     pub(super) last: Place,
+    /// The highest index that it has vouched for (`shared_commits.rs`).
+    pub(super) vouched: u64,
     /// It was elected by node names, to bootstrap a cluster.
     by_name: bool,
 }
@@ -24,6 +26,15 @@ impl Facts {
     /// Returns the leadership of a storage in a term.
     pub(super) fn leadership(&self, term: u64, storage: Option<usize>) -> Option<&Leadership> {
         self.leaderships.get(&term)?.iter().find(|leadership| Some(leadership.storage) == storage)
+    }
+
+    pub(super) fn leadership_mut(&mut self, term: u64, storage: Option<usize>) -> Option<&mut Leadership> {
+        self.leaderships.get_mut(&term)?.iter_mut().find(|leadership| Some(leadership.storage) == storage)
+    }
+
+    /// Returns the leaderships of a term.
+    pub(super) fn leaderships_of(&self, term: u64) -> impl Iterator<Item = &Leadership> {
+        self.leaderships.get(&term).into_iter().flatten()
     }
 
     /// Returns whether this incarnation of the node leads its current term, or has led it.
@@ -52,7 +63,7 @@ impl Facts {
         self.check_elected(at, findings);
         self.check_complete(at, findings);
         let first = self.tree.index(now.last) + 1;
-        let leadership = Leadership { node: at, storage, first, last: now.last, by_name };
+        let leadership = Leadership { node: at, storage, first, last: now.last, vouched: 0, by_name };
         self.leaderships.entry(now.term).or_default().push(leadership);
     }
 

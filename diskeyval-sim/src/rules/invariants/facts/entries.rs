@@ -70,12 +70,7 @@ impl Facts {
         }
         let place = self.tree.grow(now.last, term, said.what, bytes.clone());
         if leads {
-            let storage = self.nodes[at].storage;
-            let leaderships = self.leaderships.get_mut(&term);
-            let leadership = leaderships.and_then(|leaderships| {
-                leaderships.iter_mut().find(|leadership| Some(leadership.storage) == storage)
-            });
-            if let Some(leadership) = leadership {
+            if let Some(leadership) = self.leadership_mut(term, self.nodes[at].storage) {
                 leadership.last = place;
             }
             self.check_proposal(at, place, findings);

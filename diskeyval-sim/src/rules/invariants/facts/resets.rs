@@ -6,11 +6,14 @@ use crate::trace::notes::name;
 
 impl Facts {
     /// Checks that a leader permits a reset only if a majority of the members, without that node, holds
-    /// everything that it has committed.
+    /// everything that it has committed or vouched for. A follower may have committed the latter.
     pub(super) fn check_reset_permission(&mut self, at: usize, to: usize, findings: &mut Findings) {
         self.may_reset(to);
-        let commit = self.nodes[at].vitals.commit.0;
-        let Some(entry) = self.committed_entry(commit) else { return };
+        let node = &self.nodes[at];
+        let vouched = self.leadership(node.now.term, node.storage).map_or(0, |leadership| leadership.vouched);
+        let commit = node.vitals.commit.0.max(vouched);
+        let entry = self.committed_entry(commit).or_else(|| self.tree.at(node.now.last, commit));
+        let Some(entry) = entry.filter(|_| commit > 0) else { return };
         let configuration = self.tree.entry(self.nodes[at].now.last).configuration;
         let holds = |storage: usize| self.tree.holds(self.storages[storage].durable.last, entry);
         let is_held_in =

@@ -38,7 +38,7 @@ fn truncate(after: u64) -> Record {
     Record::Truncate { behind: Index(after) }
 }
 
-// The bytes of entries, as described in `docs/src/wire-format.md`.
+// The bytes of entries, as described in `docs/internals/wire-format.md`.
 
 fn seats(bytes: &mut Vec<u8>, bound: &[(&str, Option<u8>)]) {
     bytes.push(u8::try_from(bound.len()).expect("small"));
@@ -445,7 +445,7 @@ fn s7_committed_entries_are_never_removed_or_replaced() {
 }
 
 #[test]
-fn s7_only_a_leader_is_the_first_to_commit() {
+fn s7_a_follower_is_not_the_first_to_commit_unless_its_leader_has_vouched() {
     let mut script = Script::founded();
     script.keep(0, &[entry(3, &set(1, b'a'))]);
     script.keep(1, &[entry(3, &set(1, b'a'))]);
@@ -453,6 +453,48 @@ fn s7_only_a_leader_is_the_first_to_commit() {
     script.breaks("S7");
     let mut script = Script::founded();
     script.next_breaks("S7", |script| script.say(0, 1, Claim::Commit { term: Term(1), commit: Index(3) }));
+}
+
+fn stored(term: u64, index: u64) -> Claim {
+    Claim::Stored { term: Term(term), index: Index(index) }
+}
+
+/// `n1` has entry 3 durably, and has vouched for it to `n2`.
+fn vouched() -> Script {
+    let mut script = Script::founded();
+    script.keep(0, &[entry(3, &set(1, b'a'))]);
+    script.say(0, 1, stored(1, 3));
+    script
+}
+
+#[test]
+fn s9_a_follower_commits_first_only_what_it_holds_durably_in_the_same_term() {
+    let mut script = vouched();
+    script.keep(1, &[entry(3, &set(1, b'a'))]);
+    script.commit(1, 3);
+    assert_eq!(script.facts.committed_up_to(), 3);
+    script.legal();
+    let mut script = vouched();
+    script.turn(1, &[entry(3, &set(1, b'a'))]);
+    script.next_breaks("S9", |script| script.commit(1, 3));
+    let mut script = vouched();
+    script.keep(1, &[entry(3, &set(1, b'a')), ballot(2, None)]);
+    script.next_breaks("S9", |script| script.commit(1, 3));
+}
+
+#[test]
+fn s4_a_leader_vouches_only_for_durable_entries_and_after_its_own_commit() {
+    let mut script = Script::founded();
+    script.turn(0, &[entry(3, &set(1, b'a'))]);
+    script.next_breaks("S4", |script| script.say(0, 1, stored(1, 3)));
+    let mut script = Script::founded();
+    script.elect(1, 2, &[0], &noop(2));
+    script.next_breaks("S4", |script| script.say(1, 0, stored(2, 3)));
+}
+
+#[test]
+fn d3_a_reset_needs_a_majority_for_what_was_vouched_for() {
+    vouched().next_breaks("D3", |script| script.say(0, 2, offer(1)));
 }
 
 #[test]

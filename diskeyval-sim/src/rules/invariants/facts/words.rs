@@ -44,6 +44,10 @@ impl Facts {
             Claim::Append { term, commit, .. }
             | Claim::Commit { term, commit }
             | Claim::Heartbeat { term, commit, .. } => self.directs(at, term.0, commit.0, findings),
+            Claim::Stored { term, index } => {
+                self.directs(at, term.0, 0, findings);
+                self.vouches(at, to, &durable, term.0, index.0, findings);
+            }
             Claim::Snapshot { term, last, .. } => {
                 self.directs(at, term.0, last.index.0, findings);
                 self.sends_state(at, last, findings);
@@ -177,7 +181,7 @@ impl Facts {
     }
 
     fn leaders_logs(&self, term: u64) -> impl Iterator<Item = Place> {
-        self.leaderships.get(&term).into_iter().flatten().map(|leadership| leadership.last)
+        self.leaderships_of(term).map(|leadership| leadership.last)
     }
 
     /// Checks that only a leader sends these messages, and that it has committed what it calls committed.

@@ -1,6 +1,6 @@
 //! Batches in the model of the store.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use diskeyval_core::{Batch, BatchResult, Expect, Expiry, OpResult};
@@ -39,7 +39,7 @@ impl Sent {
 /// Returns for each operation the value that it sets, unless by a patch.
 fn values(batch: &Batch) -> impl Iterator<Item = Option<Bytes>> {
     operations(batch).zip(level_three(batch)).map(|(op, more)| match op.effect {
-        Effect::Set(value, _) if more.patch.is_none() => Some(value),
+        Effect::Set(value, _) | Effect::Append(value, _) if more.patch.is_none() => Some(value),
         _ => None,
     })
 }
@@ -102,12 +102,17 @@ impl StoreModel {
         let mut changes = Changes { client, ..Changes::default() };
         let mut expiries = self.expiries.clone();
         let mut is_over = false;
-        for (op, more) in operations(batch).zip(level_three(batch)) {
+        let mut appends = 0;
+        for (mut op, more) in operations(batch).zip(level_three(batch)) {
+            if let Effect::Append(..) = op.effect {
+                op.key = [&op.key, format!("{:016x}{appends:04x}", self.applied).as_bytes()].concat().into();
+                appends += 1;
+            }
             if is_over {
                 results.push(OpResult::Skipped);
                 continue;
             }
-            let is_check = matches!(op.effect, Effect::Check | Effect::CheckNone);
+            let is_check = op.effect.is_check();
             let result = self.execute_op(op, more, &mut changes, &mut expiries);
             is_over = !result.is_applied() && (is_check || !batch.is_independent());
             results.push(result);
@@ -133,6 +138,18 @@ impl StoreModel {
             && self.deleted_at.get(key).is_none_or(|at| *at <= since)
     }
 
+    /// Returns a key as the operations of a batch have left it so far.
+    fn state_of(&self, changes: &Changes, key: &Bytes) -> State {
+        changes.next.get(key).cloned().unwrap_or_else(|| self.now(key))
+    }
+
+    /// Returns the revisions of those of the chosen keys that exist, in the order of the keys.
+    fn revisions(&self, changes: &Changes, is_chosen: impl Fn(&Bytes) -> bool) -> Vec<u64> {
+        let keys: BTreeSet<&Bytes> =
+            self.keys.keys().chain(changes.next.keys()).filter(|key| is_chosen(key)).collect();
+        keys.into_iter().filter_map(|key| Some(self.state_of(changes, key)?.0)).collect()
+    }
+
     fn execute_op(
         &self,
         op: Operation,
@@ -141,9 +158,7 @@ impl StoreModel {
         expiries: &mut Expiries,
     ) -> OpResult {
         let Operation { key, mut effect, needs } = op;
-        let state_of =
-            |changes: &Changes, key: &Bytes| changes.next.get(key).cloned().unwrap_or_else(|| self.now(key));
-        let state = state_of(changes, &key);
+        let state = self.state_of(changes, &key);
         let expiry = match &effect {
             Effect::Grant(ttl) => return expiries.grant(self.applied, *ttl, changes.client),
             Effect::Renew(lease) => return expiries.renew(*lease, changes.client),
@@ -154,10 +169,25 @@ impl StoreModel {
                 return OpResult::Deleted { found };
             }
             Effect::CheckNone => {
-                let all = self.keys.keys().chain(changes.next.keys()).filter(|other| other.starts_with(&key));
-                let first = all.filter_map(|other| Some((other, state_of(changes, other)?.0))).min();
-                return first
-                    .map_or(OpResult::Matched, |(_, actual)| OpResult::Mismatch { actual: Some(actual) });
+                let actual = self.revisions(changes, |other| other.starts_with(&key)).first().copied();
+                return actual.map_or(OpResult::Matched, |_| OpResult::Mismatch { actual });
+            }
+            Effect::CheckCount { end, within: (least, most) } => {
+                let is_inside = |other: &Bytes| key <= *other && end.as_ref().is_none_or(|end| other < end);
+                let count = self.revisions(changes, is_inside).len() as u64;
+                if count < *least || count > *most {
+                    return OpResult::OutOfRange { value: count.cast_signed() };
+                }
+                return OpResult::Matched;
+            }
+            Effect::Append(_, expiry) => {
+                let through_first_digit = &key[..key.len() - 19];
+                let later =
+                    self.revisions(changes, |other| key <= *other && other.starts_with(through_first_digit));
+                if !later.is_empty() {
+                    return OpResult::Mismatch { actual: later.first().copied() };
+                }
+                *expiry
             }
             Effect::Set(_, expiry) | Effect::Expire(expiry) => *expiry,
             Effect::Add { .. } | Effect::Delete | Effect::Check => Expiry::Keep,
@@ -204,10 +234,13 @@ fn carry_out(revision: u64, state: &State, effect: Effect, needs: &Needs) -> (Op
         return (OpResult::Mismatch { actual }, None);
     }
     match effect {
-        Effect::Check | Effect::CheckNone | Effect::Grant(_) | Effect::Renew(_) | Effect::Revoke(_) => {
-            (OpResult::Matched, None)
-        }
-        Effect::Set(value, _) => (OpResult::Set, Some(Some((revision, value)))),
+        Effect::Check
+        | Effect::CheckNone
+        | Effect::CheckCount { .. }
+        | Effect::Grant(_)
+        | Effect::Renew(_)
+        | Effect::Revoke(_) => (OpResult::Matched, None),
+        Effect::Set(value, _) | Effect::Append(value, _) => (OpResult::Set, Some(Some((revision, value)))),
         Effect::Expire(_) => {
             let after = state.as_ref().map(|(_, value)| Some((revision, value.clone())));
             (OpResult::Expires { found: after.is_some() }, after)
@@ -233,7 +266,7 @@ fn carry_out(revision: u64, state: &State, effect: Effect, needs: &Needs) -> (Op
 mod tests {
     use core::time::Duration;
 
-    use diskeyval_core::{Incarnation, NodeId, Op};
+    use diskeyval_core::{Incarnation, KeyRange, NodeId, Op};
     use diskeyval_proto::inspect::What;
     use diskeyval_proto::inspect::state;
     use proptest::prelude::*;
@@ -242,7 +275,7 @@ mod tests {
     use super::*;
 
     fn op() -> impl Strategy<Value = Op> {
-        let key = || prop::sample::select(vec!["a", "ab", "b", "n"]);
+        let key = || prop::sample::select(vec!["a", "ab", "b", "n", "a00000000000000070000"]);
         let value = || prop::sample::select(vec!["", "1", "-7", "x"]);
         let expiry = prop_oneof![
             Just(Expiry::Never),
@@ -269,6 +302,8 @@ mod tests {
             1 => change.prop_map(Op::only_if_exists),
             1 => check,
             1 => key().prop_map(Op::check_none),
+            1 => (key(), 0..3u64).prop_map(|(key, least)| Op::check_count(KeyRange::all().before(key), least..=least + 2)),
+            2 => (key(), value()).prop_map(|(prefix, value)| Op::append(prefix, value)),
         ]
     }
 

@@ -31,18 +31,26 @@ impl WriteId {
     pub(super) fn of_batch(batch: &Batch) -> Option<WriteId> {
         let (mut first, mut rest, mut has_ttl) = (None, None::<Xxh3Default>, false);
         for op in operations(batch) {
-            if let Effect::Set(_, Expiry::After(ttl)) | Effect::Expire(Expiry::After(ttl)) = op.effect {
+            if let Effect::Set(_, Expiry::After(ttl))
+            | Effect::Append(_, Expiry::After(ttl))
+            | Effect::Expire(Expiry::After(ttl)) = op.effect
+            {
                 has_ttl = true;
                 (&op.key, ttl).hash(rest.get_or_insert_default());
             }
             match op.effect {
                 Effect::Grant(_) => return None,
-                Effect::Set(value, _) if first.is_none() => first = Some((value, op.key)),
-                Effect::Set(value, _) => (op.key, value).hash(rest.get_or_insert_default()),
+                Effect::Set(value, _) | Effect::Append(value, _) if first.is_none() => {
+                    first = Some((value, op.key))
+                }
+                Effect::Set(value, _) | Effect::Append(value, _) => {
+                    (op.key, value).hash(rest.get_or_insert_default())
+                }
                 Effect::Add { by, .. } => (op.key, by).hash(rest.get_or_insert_default()),
                 Effect::Delete => op.key.hash(rest.get_or_insert_default()),
                 Effect::Check
                 | Effect::CheckNone
+                | Effect::CheckCount { .. }
                 | Effect::Expire(_)
                 | Effect::Renew(_)
                 | Effect::Revoke(_) => {}

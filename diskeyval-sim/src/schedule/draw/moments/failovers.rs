@@ -23,12 +23,12 @@ impl Script<'_> {
         }
     }
 
-    fn any_node(&mut self) -> Target {
+    pub(super) fn any_node(&mut self) -> Target {
         Target::Node(self.choices.place(self.setting.nodes))
     }
 
     /// Sends a request to each node.
-    fn ask_everywhere(&mut self, at: Duration, requests: &[Request]) {
+    pub(super) fn ask_everywhere(&mut self, at: Duration, requests: &[Request]) {
         for node in 0..self.setting.nodes {
             let request = *self.choices.pick(requests);
             let key = if request == Request::Batch { BATCHED_KEYS } else { 0 };

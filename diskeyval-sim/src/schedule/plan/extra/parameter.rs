@@ -3,7 +3,8 @@
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
-use crate::schedule::plan::text::{number, parse_span, write_span};
+use crate::schedule::plan::Target;
+use crate::schedule::plan::text::{number, parse_span, read_node, write_span};
 
 /// A value that fits into one word of a schedule.
 pub(super) trait Parameter: Copy + PartialOrd {
@@ -73,5 +74,19 @@ impl Parameter for Group {
 
     fn text(self) -> String {
         format!("{:b}", self.0)
+    }
+}
+
+/// A node, by its number from 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
+pub struct Place(pub(crate) usize);
+
+impl Parameter for Place {
+    fn parse(word: &str) -> Result<Place, String> {
+        read_node(word).map(Place)
+    }
+
+    fn text(self) -> String {
+        Target::Node(self.0).to_string()
     }
 }

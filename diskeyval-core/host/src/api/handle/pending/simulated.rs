@@ -29,7 +29,7 @@ impl Promise {
 
     /// Returns `true` if the answer goes to a task, and not to a function that the driver calls.
     pub(crate) fn is_awaited(&self) -> bool {
-        self.slot.as_ref().is_some_and(|slot| matches!(*slot.lock(), State::Open(..)))
+        self.slot.as_ref().is_some_and(|slot| matches!(*slot.lock(), State::Open { .. }))
     }
 
     /// Copies such a promise.

@@ -62,6 +62,76 @@ fn a_handover_costs_the_same_with_700_waiters_as_with_20() {
     }
 }
 
+#[test]
+fn a_free_lock_takes_three_requests_with_its_release() {
+    let mut world = World::new(|_| ());
+    let handle = world.process_as(false);
+    let lock = take(&mut world, &handle, "l");
+    assert_eq!(world.cost.requests, 2, "the entry, and the watch of its key");
+    world.run(lock.unlock()).expect("it was held");
+    assert_eq!((world.cost.requests, world.open.len()), (3, 0));
+    assert_eq!(world.run_alone(handle.len()), Ok(0));
+}
+
+#[test]
+fn a_free_lock_goes_to_one_of_those_that_enter_in_the_same_turn() {
+    let mut world = World::new(|_| ());
+    let handle = world.process_as(false);
+    let [first, second] = [(); 2].map(|()| queue_up(&mut world, &handle, "l"));
+    world.settle();
+    assert!(second.borrow().is_none());
+    drop(first.take().expect("its turn").expect("no error"));
+    world.settle();
+    assert!(second.take().is_some_and(|lock| lock.is_ok()));
+}
+
+#[test]
+fn a_free_lock_is_not_taken_with_a_lease_that_has_run_out_since_the_answer() {
+    let mut world = World::new(|_| ());
+    let (handle, other) = (world.process_as(false), world.process_as(false));
+    let paused = queue_up(&mut world, &handle, "l");
+    world.poll();
+    world.turn();
+    // Neither the task nor its node runs meanwhile.
+    world.time.store((world.now() + TTL).as_nanos(), Ordering::Relaxed);
+    world.poll();
+    assert!(paused.borrow().is_none());
+    world.settle();
+    assert!(paused.take().expect("it has queued again").is_ok_and(|lock| !lock.lease().is_lost()));
+    world.settle();
+    assert_eq!(world.run_alone(other.len()), Ok(0));
+}
+
+#[test]
+fn a_release_that_is_refused_before_it_reaches_the_node_still_ends_the_lease() {
+    let mut world = World::new(|_| ());
+    let handle = world.process_as(false);
+    let lock = take(&mut world, &handle, "l");
+    let unlocked = world.spawn(lock.unlock());
+    world.poll();
+    let (_, _, promise) = handle.shared.take_requests().pop().expect("the release");
+    promise.answer(Err(Refusal::Overloaded { limit: "maxWrites" }.into()));
+    world.settle();
+    assert!(unlocked.take().is_some_and(|result| result.is_err()));
+    assert_eq!(world.run_alone(handle.len()), Ok(0));
+}
+
+#[test]
+fn a_client_searches_a_queue_without_predecessors_in_one_trip() {
+    let mut world = World::new(|_| ());
+    let client = world.process();
+    // Leaves room for other leases below the first range of the search.
+    (0..40).for_each(|_| _ = world.run_alone(client.set("k", "v")));
+    // A later entry in the same turn keeps the node from telling the first that it is alone, as a client is never told.
+    let [first, _second] = [(); 2].map(|()| queue_up(&mut world, &client, "l"));
+    for _write_and_search in 0..2 {
+        world.poll();
+        world.turn();
+    }
+    world.poll();
+    assert!(first.take().is_some_and(|lock| lock.is_ok()));
+}
+
 /// A process in a queue.
 #[allow(clippy::large_enum_variant, reason = "a test has few")]
 enum Queued {

@@ -5,6 +5,11 @@
 //! 2. A process sees the commits of others, but not their conflicts. So it also pauses if it seems to be alone, unless the log has no
 //!    other entry at all. Each pause that nobody uses doubles the run before the next one.
 //! 3. Several near processes would fill each other's pauses. So the pauses of a process grow while its commits have conflicts.
+//! 4. These pauses are too short for a process in a far region. If one keeps losing, the node advises a longer pause with the result of a
+//!    commit (`far_updates.rs` of the engine). All near processes get that advice at about the same time.
+//!
+//! The winner pauses, because a backoff of the loser would make the farthest process lose even more often. A
+//! queue in the store would need rights on other keys, and would show in scans and watches.
 
 use std::time::Duration;
 
@@ -40,6 +45,8 @@ pub(super) struct Run {
     rested_at: Instant,
     is_pausing: bool,
     doublings: u32,
+    /// The end of the last pause that the node has advised.
+    pub(super) gives_way_until: Instant,
 }
 
 impl Run {

@@ -1,7 +1,7 @@
 //! The order of the transactions of one process, so that they cause no conflicts among themselves.
 //!
 //! 1. Each key has a queue. A transaction enters the queues of all keys that it reads and changes at once, and stays until it has ended.
-//!    It has its turn when it is the first in all of them.
+//!    It has its turn when it is the first in all of them. A range that it reads and changes has a queue, too.
 //! 2. It also has its turn when one transaction is directly before it, and has sent its commit. It then starts from the state after
 //!    that commit. So a *chain* of transactions travels together, and each has its own revision.
 //! 3. A transaction joins only a chain that began from a state at least as new as its own linearizable read.
@@ -14,13 +14,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::sync::{Mutex, MutexGuard};
 use std::task::{Poll, Waker};
+use std::time::Duration;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{BatchExt, ChainLink, Mutant, is};
+use diskeyval_proto::internal::{BatchExt, ChainLink, mutate};
 use diskeyval_proto::{Batch, Instant};
-use xxhash_rust::xxh3::xxh3_64;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use super::Accesses;
+use super::footprint::Footprint;
 use super::pauses::Run;
 use super::state::State;
 use crate::api::handle::Handle;
@@ -33,13 +34,29 @@ const IDLE_KEYS: usize = 256;
 /// A chain takes no more transactions once it has so many bytes. After a conflict, all of them are sent again.
 const CHAIN_BYTES: usize = 256 << 10;
 
-/// The hash of a key that is read and changed, and the revision that was read.
-pub(super) type Updated = (u64, Option<u64>);
+/// The hash of a key or range that is read and changed, and what was read.
+pub(super) type Updated = (u64, Seen);
 
-/// Returns the keys that a transaction reads and changes.
-pub(super) fn updated(accesses: &Accesses) -> Vec<Updated> {
-    let changed = accesses.iter().filter(|(_, access)| access.change.is_some());
-    changed.filter_map(|(key, access)| Some((xxh3_64(key), access.read?))).collect()
+#[derive(Clone, Copy)]
+pub(super) enum Seen {
+    /// With its revision, if it exists.
+    Key(Option<u64>),
+    Range,
+}
+
+/// Returns the keys and ranges that a transaction reads and changes.
+pub(super) fn updated(footprint: &Footprint) -> Vec<Updated> {
+    let changed = footprint.accesses.iter().filter(|(_, access)| access.change.is_some());
+    let mut updated: Vec<Updated> =
+        changed.filter_map(|(key, access)| Some((xxh3_64(key), Seen::Key(access.read?)))).collect();
+    for range in footprint.counts.iter().map(|count| &count.asked) {
+        let hash = xxh3_64_with_seed(range.start(), xxh3_64(range.end().map_or(&[], |end| &end[..])));
+        let is_changed = footprint.changed_in(range).next().is_some() || footprint.appends_to(range);
+        if is_changed && updated.iter().all(|(other, _)| *other != hash) {
+            updated.push((hash, Seen::Range));
+        }
+    }
+    updated
 }
 
 /// The queues of a node or client.
@@ -129,7 +146,12 @@ pub(super) enum Failure {
 
 impl<'h> Places<'h> {
     /// Enters the queues of the keys that a transaction has updated in this state.
-    pub(super) fn enter(handle: &'h Handle, updated: &[Updated], state: &State) -> Places<'h> {
+    pub(super) fn enter(
+        handle: &'h Handle,
+        updated: &[Updated],
+        state: &State,
+        footprint: &Footprint,
+    ) -> Places<'h> {
         let hashes: Vec<u64> = updated.iter().map(|(hash, _)| *hash).collect();
         let mut queues = lock(&handle.shared.transaction_queues.0);
         if queues.of_keys.len() > 2 * queues.kept + IDLE_KEYS {
@@ -137,7 +159,9 @@ impl<'h> Places<'h> {
             queues.kept = queues.of_keys.len();
         }
         let caller = queues.next_number();
-        queues.callers.insert(caller, Caller { fetched: state.fetched_keys(), ..Caller::default() });
+        queues
+            .callers
+            .insert(caller, Caller { fetched: state.keys_for_chain(footprint), ..Caller::default() });
         hashes.iter().for_each(|hash| _ = queues.of_keys.entry(*hash).or_default().callers.insert(caller));
         Places {
             handle,
@@ -166,9 +190,9 @@ impl<'h> Places<'h> {
         queues.callers.get_mut(&self.caller)?.waker = Some(waker.clone());
         let (link, state) = *queues.callers.get_mut(predecessor)?.next.take_if(|next| {
             let (link, state) = &**next;
-            before.len() == 1
-                && queues.open_chains.contains(&link.place.chain)
-                && (state.revision() >= self.first_read || is(Mutant::LinkJoinsOlderChain))
+            let is_recent = state.revision() >= self.first_read;
+            mutate!(is_recent, LinkJoinsOlderChain => true);
+            before.len() == 1 && queues.open_chains.contains(&link.place.chain) && is_recent
         })?;
         self.link = Some(link);
         Some(Turn::Chained(state))
@@ -182,6 +206,7 @@ impl<'h> Places<'h> {
             queues.of_keys.get_mut(hash).is_none_or(|queue| {
                 queue.callers.first() == Some(&self.caller)
                     && queue.run.next_at().is_none_or(|at| at <= now)
+                    && queue.run.gives_way_until <= now
                     && queue.run.revision <= self.first_read
             })
         })
@@ -217,17 +242,36 @@ impl<'h> Places<'h> {
             let mut queues = self.queues();
             self.hashes.iter().filter_map(|hash| queues.of_keys.get_mut(hash)?.run.next_at()).max()
         };
-        let pause = rested_at.unwrap_or_default().since(self.handle.now());
+        let gives_way_until = self.queues().of(&self.hashes).map(|queue| queue.run.gives_way_until).max();
+        let now = self.handle.now();
+        // The attempts of this caller need most of its time.
+        let rest = rested_at.unwrap_or_default().since(now).min(self.handle.budget / 8);
+        let advised = gives_way_until.unwrap_or_default().since(now).min(self.handle.budget / 4);
+        let pause = rest.max(advised);
         if !pause.is_zero() {
-            self.handle.sleep(pause.min(self.handle.budget / 8)).await;
+            self.handle.sleep(pause).await;
+        }
+    }
+
+    /// Notes that the node advises to leave the keys of this caller alone for a while.
+    pub(super) fn give_way(&self, pause: Duration) {
+        if pause.is_zero() {
+            return;
+        }
+        let until = self.handle.now() + pause;
+        let mut queues = self.queues();
+        for hash in &self.hashes {
+            queues.of_keys.entry(*hash).and_modify(|queue| queue.run.gives_way_until = until);
         }
     }
 
     /// Returns the keys that a remote client has to fetch so that the next callers can follow this one.
     pub(super) fn keys_of_successors(&self) -> BTreeSet<Bytes> {
         let queues = self.queues();
-        let successors = queues.of(&self.hashes).flat_map(|queue| queue.callers.range(self.caller + 1..));
-        let successors = successors.take(u8::MAX.into()).filter_map(|caller| queues.callers.get(caller));
+        // They also need to know the keys that this caller changes in its ranges.
+        let successors = queues.of(&self.hashes).flat_map(|queue| queue.callers.range(self.caller..));
+        let successors =
+            successors.take(usize::from(u8::MAX) + 1).filter_map(|caller| queues.callers.get(caller));
         successors.flat_map(|caller| &caller.fetched).cloned().collect()
     }
 
@@ -286,13 +330,18 @@ impl<'h> Places<'h> {
     pub(super) fn committed(&self, updated: &[Updated], revision: u64, began: Instant, had_conflicts: bool) {
         let now = self.handle.now();
         let mut queues = self.queues();
-        for (hash, read) in updated {
+        for (hash, seen) in updated {
             let Some(Queue { run, .. }) = queues.of_keys.get_mut(hash) else { continue };
             if self.has_predecessor() {
                 run.last_link = run.last_link.max(revision);
             } else {
+                let read = match seen {
+                    Seen::Key(revision) => *revision,
+                    // A range has no revision. Only a conflict shows that others change it, too.
+                    Seen::Range => (!had_conflicts).then_some(run.revision),
+                };
                 run.adapt(had_conflicts);
-                run.add(*read, revision, began, now);
+                run.add(read, revision, began, now);
             }
         }
     }

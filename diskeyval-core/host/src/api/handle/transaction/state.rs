@@ -1,36 +1,72 @@
-//! Reads one state of the store for a transaction.
-//!
-//! A node takes a view of all keys, which costs nothing. A client fetches keys as the transaction asks for them. A fetched value is
-//! valid from the revision of its key to the revision of the answer. Keys are of one state if these intervals overlap; otherwise all
-//! are fetched again. One request reads them from one state, so only writes of these keys cause a further attempt.
+//! The state that the function of a transaction sees: the store at one revision, and the commits before it in its chain.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::mem;
 
 use bytes::Bytes;
-use diskeyval_proto::internal::{Change, Found, Lookup, Mutant, ViewExt, is};
-use diskeyval_proto::{Error, Instant, Read, Request, Versioned, View};
+use diskeyval_proto::internal::{Change, Found, Mutant, ViewExt, appended_key, is, mutate};
+use diskeyval_proto::{KeyRange, Versioned, View};
 
-use super::Accesses;
-use crate::api::handle::{Handle, answered};
+use super::blind::sum_of;
+use super::footprint::{Footprint, within};
+use super::reader::Fetched;
+
+/// The commit number of what is only predicted: a sum, or the name of an appended key. No commit has it, so none can check such a key.
+const PREDICTED: usize = 0;
 
 /// Keys of one revision, with the changes of a chain on top.
 pub(super) struct State {
-    stored: Stored,
+    pub(super) stored: Stored,
     /// The changes whose commits are on their way, each with the number of its commit. A value has the revision 0, which the leader
     /// replaces by that of the last commit.
     sent: BTreeMap<Bytes, (Option<Versioned>, usize)>,
+    /// The keys that these commits add to, and that a client has not fetched.
+    unknown_sums: BTreeSet<Bytes>,
     commits: usize,
 }
 
-enum Stored {
+pub(super) enum Stored {
     All(View),
     Some(Fetched),
 }
 
+/// Returns the first of some ascending keys, or the last ones in descending order.
+pub(super) fn first_keys(
+    keys: impl DoubleEndedIterator<Item = Bytes>,
+    reversed: bool,
+    limit: usize,
+) -> Vec<Bytes> {
+    if reversed { keys.rev().take(limit).collect() } else { keys.take(limit).collect() }
+}
+
+/// These return `None` if a client has not fetched the answer.
+impl Stored {
+    fn contains(&self, key: &[u8]) -> Option<bool> {
+        match self {
+            Stored::All(view) => Some(view.find(key).is_some()),
+            Stored::Some(fetched) => fetched.keys.get(key).map(Option::is_some),
+        }
+    }
+
+    fn count(&self, range: &KeyRange) -> Option<u64> {
+        match self {
+            Stored::All(view) => Some(view.count(range) as u64),
+            Stored::Some(fetched) => fetched.count(range),
+        }
+    }
+
+    fn keys(&self, range: &KeyRange, reversed: bool, limit: usize) -> Option<Vec<Bytes>> {
+        match self {
+            Stored::All(view) => {
+                Some(first_keys(view.pairs(range).map(|(key, _)| key.to_bytes()), reversed, limit))
+            }
+            Stored::Some(fetched) => fetched.first_keys(range, reversed, limit),
+        }
+    }
+}
+
 impl State {
-    fn of(stored: Stored) -> State {
-        State { stored, sent: BTreeMap::new(), commits: 0 }
+    pub(super) fn of(stored: Stored) -> State {
+        State { stored, sent: BTreeMap::new(), unknown_sums: BTreeSet::new(), commits: 0 }
     }
 
     /// Returns the revision of the stored keys.
@@ -62,142 +98,91 @@ impl State {
         }
     }
 
-    /// Returns the keys that a client has fetched.
-    pub(super) fn fetched_keys(&self) -> Vec<Bytes> {
-        match &self.stored {
-            Stored::All(_) => Vec::new(),
-            Stored::Some(fetched) => fetched.keys.keys().cloned().collect(),
+    /// Returns the number of keys in a range, or `None` if a client does not know it.
+    pub(super) fn count(&self, range: &KeyRange) -> Option<u64> {
+        if self.has_unknown_sum_in(range) {
+            return None;
         }
+        let mut count = self.stored.count(range)?;
+        for (key, (sent, _)) in within(&self.sent, range) {
+            count = (count + u64::from(sent.is_some())).saturating_sub(self.stored.contains(key)?.into());
+        }
+        Some(count)
+    }
+
+    /// Returns the first keys of a range, or `None` if a client does not know them.
+    pub(super) fn keys(&self, range: &KeyRange, reversed: bool, limit: usize) -> Option<Vec<Bytes>> {
+        if self.has_unknown_sum_in(range) {
+            return None;
+        }
+        let deletions = within(&self.sent, range).filter(|(_, (sent, _))| sent.is_none()).count();
+        let mut keys = BTreeSet::from_iter(self.stored.keys(range, reversed, limit + deletions)?);
+        for (key, (sent, _)) in within(&self.sent, range) {
+            if sent.is_some() {
+                keys.insert(key.clone());
+            } else {
+                keys.remove(key);
+            }
+        }
+        Some(first_keys(keys.into_iter(), reversed, limit))
+    }
+
+    fn has_unknown_sum_in(&self, range: &KeyRange) -> bool {
+        self.unknown_sums.iter().any(|key| range.contains(key))
+    }
+
+    /// Returns the keys that a client has to fetch for a chain with this transaction: those that it has now, and those that it changes
+    /// in its ranges. Without these, the next link could not count.
+    pub(super) fn keys_for_chain(&self, footprint: &Footprint) -> Vec<Bytes> {
+        let Stored::Some(fetched) = &self.stored else { return Vec::new() };
+        let changed = footprint.counts.iter().flat_map(|count| footprint.changed_in(&count.asked));
+        fetched.keys.keys().chain(changed).cloned().collect()
     }
 
     /// Returns `true` if a commit can check all these reads. It cannot name the revision of any sent commit but the last.
-    pub(super) fn can_check(&self, accesses: &Accesses) -> bool {
-        let mut read = accesses.iter().filter(|(_, access)| access.read.flatten().is_some());
+    pub(super) fn can_check(&self, footprint: &Footprint) -> bool {
+        let mut read = footprint.accesses.iter().filter(|(_, access)| access.read.flatten().is_some());
         read.all(|(key, _)| self.sent.get(key).is_none_or(|(_, commit)| *commit == self.commits))
     }
 
-    /// Returns the state after the commit of these accesses.
-    pub(super) fn after(mut self, accesses: &Accesses) -> State {
+    /// Returns the state after the commit of a transaction.
+    pub(super) fn after(mut self, footprint: &Footprint) -> State {
         if self.is_tentative() && is(Mutant::ChainForgetsEarlierLinks) {
             self.sent.clear();
         }
         self.commits += 1;
-        for (key, access) in accesses {
-            let sent = match &access.change {
-                Some(Change::Set(value, _)) => Some(Versioned { value: value.clone(), revision: 0 }),
-                Some(Change::Deleted) => None,
-                None => continue,
-            };
-            self.sent.insert(key.clone(), (sent, self.commits));
+        for (key, access) in &footprint.accesses {
+            match &access.change {
+                Some(Change::Set(value, _)) => self.send(key.clone(), Some(value.clone()), self.commits),
+                Some(Change::Deleted) => self.send(key.clone(), None, self.commits),
+                None => {}
+            }
+        }
+        for (key, by) in &footprint.sums {
+            self.predict_sum(key, *by);
+        }
+        for (nth, (prefix, value, _)) in (0..=u16::MAX).zip(&footprint.appends) {
+            let key = appended_key(prefix, self.revision().saturating_add(self.commits as u64), nth);
+            if let Stored::Some(fetched) = &mut self.stored {
+                fetched.keys.entry(key.clone()).or_insert(None);
+            }
+            self.send(key, Some(value.clone()), PREDICTED);
         }
         self
     }
-}
 
-/// Keys, and the revisions at which all of them were like this. There may be none.
-struct Fetched {
-    keys: BTreeMap<Bytes, Option<Versioned>>,
-    valid_from: u64,
-    valid_to: u64,
-}
-
-impl Fetched {
-    fn new() -> Fetched {
-        Fetched { keys: BTreeMap::new(), valid_from: 0, valid_to: u64::MAX }
-    }
-
-    fn add(&mut self, key: Bytes, found: Option<Versioned>, revision: u64) {
-        // Nobody knows since when a key is absent.
-        self.valid_from = self.valid_from.max(found.as_ref().map_or(revision, |found| found.revision));
-        self.valid_to = self.valid_to.min(revision);
-        self.keys.insert(key, found);
-    }
-
-    fn is_of_one_state(&self) -> bool {
-        self.valid_from <= self.valid_to || is(Mutant::TransactionMixesStates)
-    }
-}
-
-/// Reads the states of one transaction.
-pub(super) struct Reader {
-    /// The keys that the transaction of a client has asked for so far. `None` at a node.
-    asked: Option<BTreeSet<Bytes>>,
-    /// The first read is linearizable. Local ones never go back, and include the write that has caused a conflict.
-    read: Read,
-}
-
-impl Reader {
-    /// `key` is one that the transaction is known to read.
-    pub(super) fn new(handle: &Handle, key: Option<Bytes>) -> Reader {
-        Reader {
-            asked: handle.is_client().then(|| key.into_iter().collect()),
-            read: if is(Mutant::FirstReadIsLocal) { Read::Local } else { Read::Linearizable },
+    /// Another process may add to the key before this commit does. The key then has the expected revision, but another sum.
+    fn predict_sum(&mut self, key: &Bytes, by: i64) {
+        if !self.has(key) {
+            self.unknown_sums.insert(key.clone());
+        } else if let Ok(sum) = sum_of(key, self.get(key).map(|found| found.value), by) {
+            let commit = PREDICTED;
+            mutate!(commit, PredictedSumIsTrusted => self.commits);
+            self.send(key.clone(), Some(sum.to_string().into()), commit);
         }
     }
 
-    fn next_read(&mut self) -> Read {
-        mem::replace(&mut self.read, Read::Local)
-    }
-
-    /// Returns a new state. A client also fetches the `optional` keys, as far as they fit into its first request.
-    pub(super) async fn read(
-        &mut self,
-        handle: &Handle,
-        optional: impl FnOnce() -> BTreeSet<Bytes>,
-        end: Instant,
-    ) -> Result<State, Error> {
-        let Some(asked) = &self.asked else {
-            return Ok(State::of(Stored::All(handle.until(end).view_with(self.next_read()).await?)));
-        };
-        let keys: Vec<Bytes> = asked.iter().cloned().collect();
-        let mut optional = optional().difference(asked).cloned().collect();
-        loop {
-            let mut fetched = Fetched::new();
-            self.fetch(&handle.until(end), keys.clone(), mem::take(&mut optional), &mut fetched).await?;
-            if fetched.is_of_one_state() {
-                return Ok(State::of(Stored::Some(fetched)));
-            }
-        }
-    }
-
-    /// Returns a state that also has the missing keys.
-    pub(super) async fn extend(
-        &mut self,
-        handle: &Handle,
-        state: State,
-        missing: Vec<Bytes>,
-        end: Instant,
-    ) -> Result<State, Error> {
-        if let (Some(asked), Stored::Some(mut fetched)) = (&mut self.asked, state.stored) {
-            asked.extend(missing.iter().cloned());
-            self.fetch(&handle.until(end), missing, Vec::new(), &mut fetched).await?;
-            if fetched.is_of_one_state() {
-                return Ok(State::of(Stored::Some(fetched)));
-            }
-        }
-        self.read(handle, BTreeSet::new, end).await
-    }
-
-    async fn fetch(
-        &mut self,
-        handle: &Handle,
-        mut left: Vec<Bytes>,
-        mut optional: Vec<Bytes>,
-        fetched: &mut Fetched,
-    ) -> Result<(), Error> {
-        while !left.is_empty() {
-            let (read, needed) = (self.next_read(), left.len());
-            left.append(&mut optional);
-            let answer = handle.ask(Request::LookUp(left.clone(), read), answered!(LookedUp)).await?;
-            let mut lookups = answer.keys.into_iter();
-            for (place, key) in mem::take(&mut left).into_iter().enumerate() {
-                match lookups.next() {
-                    Some(Lookup::Absent) => fetched.add(key, None, answer.revision),
-                    Some(Lookup::Found(found)) => fetched.add(key, Some(found), answer.revision),
-                    Some(Lookup::LeftOut) | None => left.extend((place < needed).then_some(key)),
-                }
-            }
-        }
-        Ok(())
+    fn send(&mut self, key: Bytes, value: Option<Bytes>, commit: usize) {
+        self.sent.insert(key, (value.map(|value| Versioned { value, revision: 0 }), commit));
     }
 }

@@ -104,12 +104,14 @@ fn the_text_follows_the_grammar_and_has_every_counter() {
 fn names_are_escaped_and_a_repeated_one_has_the_first_expiry() {
     let mut status = hostile();
     status.members[1].heard = Some(Duration::from_millis(12_034));
+    status.members[1].round_trip = Some(Duration::from_micros(70_250));
     let text = openmetrics(&status, &Metrics::default());
     checked(&text);
     for part in [
         "{kind=\"ca\",name=\"</main><script>alert(\\\"1\\\")</script>\\n'{content}\\\\\"} 1000000000\n",
         "{kind=\"own\",name=\"n1\"} 3000000000\n",
         "\ndiskeyval_member_silent_seconds{member=\"n2\"} 12.034\n",
+        "\ndiskeyval_member_round_trip_seconds{member=\"n2\"} 0.070250\n",
         "\ndiskeyval_member_linked{member=\"n2\"} 0\n",
     ] {
         assert!(text.contains(part), "{part}: {text}");

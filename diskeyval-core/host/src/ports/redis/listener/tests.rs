@@ -25,7 +25,8 @@ fn closing_wakes_a_thread_that_has_just_woken_for_an_answer() {
     assert!(wakes());
 }
 
-/// Returns a listener whose client has sent a `SET`, the waker of that write, whose answer is ready, and the client.
+/// Returns a listener whose client has sent a `SET`, the waker of that write, whose answer is ready, and the
+/// client.
 fn answered_write() -> (Arc<Mutex<Listener>>, Waker, std::net::TcpStream) {
     let bound = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let client = std::net::TcpStream::connect(bound.local_addr().expect("an address")).expect("it listens");

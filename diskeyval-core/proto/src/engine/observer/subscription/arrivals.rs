@@ -1,7 +1,8 @@
 //! Checks each message from the member as it arrives, and puts it into the backlog.
 //!
-//! The observer enters the term of every entry, snapshot and `LedBy` at once (`Raft::raise_term`). So it never follows an older leader,
-//! which may lack those committed entries. An implausible term closes the connection.
+//! The observer enters the term of every entry, snapshot and `LedBy` at once (`Raft::raise_term`). So it
+//! never follows an older leader, which may lack those committed entries. An implausible term closes the
+//! connection.
 
 use super::{NodeParts, Subscription};
 use crate::engine::observer::backlog::Backlog;
@@ -67,13 +68,13 @@ impl Subscription {
         node: &mut NodeParts<'_>,
     ) -> Result<(), CloseReason> {
         match message {
-            ClientMessage::Welcome { cluster, members, .. } if cluster == self.cluster => {
+            ClientMessage::Welcome { version, cluster, members } if cluster == self.cluster => {
                 // A member begins with an empty description.
                 self.sent_description = Some(Description::default());
                 self.backlog = Backlog::after(self.feed_start.after());
                 self.caught_up = None;
                 self.next_status_at = node.now;
-                self.uplink.connected(conn, members, node.requests);
+                self.uplink.connected(conn, version, members, node.requests);
                 Ok(())
             }
             message => self.uplink.receive(conn, message, node.requests),
@@ -95,8 +96,8 @@ impl Subscription {
             node.raft.raise_term(entry.term)?;
         }
         self.backlog.push_entries(first, entries)?;
-        // The uplink switches to another member unless it sees progress. Entries count as progress only while the observer catches up,
-        // because a lagging member sends entries, too.
+        // The uplink switches to another member unless it sees progress. Entries count as progress only while
+        // the observer catches up, because a lagging member sends entries, too.
         if self.caught_up.is_none() {
             self.uplink.record_progress();
         }

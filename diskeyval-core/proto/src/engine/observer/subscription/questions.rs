@@ -1,7 +1,8 @@
-//! What an observer sends to its member, and the answers: the node's own writes and reads, and questions for the member's status.
+//! What an observer sends to its member, and the answers: the node's own writes and reads, and questions for
+//! the member's status.
 //!
-//! An observer reads from its own state. It asks the member only for a read of no keys, as a barrier: the answer follows all entries up
-//! to the read index.
+//! An observer reads from its own state. It asks the member only for a read of no keys, as a barrier: the
+//! answer follows all entries up to the read index.
 
 use alloc::vec::Vec;
 
@@ -36,12 +37,14 @@ impl Subscription {
         self.ask(STATUS_QUESTION, ClientQuestion::Status);
     }
 
-    /// Asks for a linearizable read, whose success proves that the member is up to date. `on_answer` then asks for the status.
+    /// Asks for a linearizable read, whose success proves that the member is up to date. `on_answer` then
+    /// asks for the status.
     pub(super) fn ask_for_up_to_date_status(&mut self) {
         self.ask_for_read(READ_BEFORE_STATUS_QUESTION, Read::Linearizable);
     }
 
-    /// Handles an answer, which the member gave with its log applied up to `applied`. Returns the member's status if the answer has it.
+    /// Handles an answer, which the member gave with its log applied up to `applied`. Returns the member's
+    /// status if the answer has it.
     pub(super) fn on_answer(
         &mut self,
         question_id: u64,
@@ -55,10 +58,12 @@ impl Subscription {
                 return self.status_of_member();
             }
             (READ_BEFORE_STATUS_QUESTION, Ok(_)) => self.ask_for_status(),
-            // The answer to a read. Failed answers with the two reserved ids land here too, but no pending read has those ids.
+            // The answer to a read. Failed answers with the two reserved ids land here too, but no pending
+            // read has those ids.
             (_, answer) => {
                 self.uplink.record_answer(applied, &answer);
-                // The member has applied at least its read index, so its `applied` serves as the read index here.
+                // The member has applied at least its read index, so its `applied` serves as the read index
+                // here.
                 let read_index = answer.is_ok().then_some(Index(applied));
                 node.requests.question_answered(question_id, read_index);
             }

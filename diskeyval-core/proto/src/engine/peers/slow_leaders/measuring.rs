@@ -1,8 +1,10 @@
 //! A follower's side of a complaint: it sends echo requests, lets `round_trips.rs` judge their times, and complains.
 
+use core::time::Duration;
+
 use super::SlowLeaders;
 use crate::engine::parts::Parts;
-use crate::transport::{Complaint, Service};
+use crate::transport::{Complaint, Service, Transport};
 use crate::types::{Instant, NodeId};
 
 /// Election timeouts after which a node that could not replace the leader checks again whether it could.
@@ -20,9 +22,16 @@ impl SlowLeaders {
         self.round_trips.link_down(peer);
     }
 
-    /// Ends the round trip to a peer that has answered an echo request.
-    pub(in crate::engine) fn on_echo(&mut self, from: &NodeId, now: Instant) {
-        self.round_trips.end(from, now);
+    /// Begins a round trip to a linked peer, unless one is under way.
+    pub(in crate::engine) fn request_echo(&mut self, transport: &mut Transport, peer: &NodeId, now: Instant) {
+        if !self.round_trips.awaits_echo(peer) && transport.send_service(peer, Service::EchoRequest, &[]) {
+            self.round_trips.begin(peer, now);
+        }
+    }
+
+    /// Ends the round trip to a peer that has answered an echo request, and returns its time.
+    pub(in crate::engine) fn on_echo(&mut self, from: &NodeId, now: Instant) -> Option<Duration> {
+        self.round_trips.end(from, now)
     }
 
     /// Follower only: judges the last round trips, begins the next ones, and
@@ -72,13 +81,8 @@ impl SlowLeaders {
     fn send_echo_requests(&mut self, node: &mut Parts<'_>, leader: &NodeId) {
         let times_all_voters = self.round_trips.suspects_leader();
         for voter in node.raft.configuration().names() {
-            let is_timed = voter == leader || (times_all_voters && *voter != node.own.id);
-            if !is_timed || self.round_trips.awaits_echo(voter) {
-                continue;
-            }
-            let was_sent = node.transport.send_service(voter, Service::EchoRequest, &[]);
-            if was_sent {
-                self.round_trips.begin(voter, node.now);
+            if voter == leader || (times_all_voters && *voter != node.own.id) {
+                self.request_echo(node.transport, voter, node.now);
             }
         }
     }

@@ -76,13 +76,11 @@ impl RoundTrips {
         self.peers.entry(peer.clone()).or_default().requested_at = Some(now);
     }
 
-    /// Records that an echo has arrived.
-    pub(super) fn end(&mut self, peer: &NodeId, now: Instant) {
-        if let Some(timing) = self.peers.get_mut(peer)
-            && let Some(requested_at) = timing.requested_at.take()
-        {
-            timing.last_round_trip = now.since(requested_at);
-        }
+    /// Records that an echo has arrived. Returns its round trip, if it was requested.
+    pub(super) fn end(&mut self, peer: &NodeId, now: Instant) -> Option<Duration> {
+        let timing = self.peers.get_mut(peer)?;
+        timing.last_round_trip = now.since(timing.requested_at.take()?);
+        Some(timing.last_round_trip)
     }
 
     pub(super) fn link_down(&mut self, peer: &NodeId) {

@@ -4,9 +4,10 @@
 //! If writes alone fill an uplink, a receiver gets no more bytes than each follower. Then the transfer is not
 //! the cause of the delays.
 
+use crate::config::MAX_BATCH;
 use crate::raft::{Raft, ReceiverProgress};
 use crate::small::SmallMap;
-use crate::types::{MAX_BATCH, NodeId};
+use crate::types::NodeId;
 
 /// The bytes that a receiver has to get for each byte that is written, for its transfer to gain on the writes.
 const MIN_GAIN: u64 = 2;

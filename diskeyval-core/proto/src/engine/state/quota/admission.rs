@@ -22,6 +22,14 @@ use crate::raft::Raft;
 use crate::types::{Content, NodeId, Refusal};
 
 impl Quota {
+    /// Returns `true` if writes of so many bytes, and of an eighth of the quota, fit even though no pending deletion is applied yet.
+    #[inline]
+    pub(in crate::engine) fn has_headroom(&self, bytes: usize, raft: &Raft, kv: &Machine) -> bool {
+        self.of_cluster().is_none_or(|quota| {
+            kv.bytes() + raft.log().max_unapplied_growth() + bytes.max(quota / 8) <= quota
+        })
+    }
+
     /// Returns an error if a leader must not append a write.
     #[inline]
     pub(in crate::engine) fn check(

@@ -23,11 +23,12 @@
 
 use super::admission::with_reserve;
 use super::{OwnQuota, Quota};
+use crate::config::Limits;
 use crate::io::Event;
 use crate::kv::Machine;
 use crate::raft::Raft;
 use crate::transport::Transport;
-use crate::types::{Incarnation, Level, Limits};
+use crate::types::{Incarnation, Level};
 
 /// The quota that a node has chosen at its start.
 #[derive(Clone, Copy, Debug, Hash)]

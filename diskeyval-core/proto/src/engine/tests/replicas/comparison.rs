@@ -32,7 +32,7 @@ fn facts_of_status(status: &Status, revision: u64) -> Facts {
     for member in status.members.iter().filter(|member| member.part != MemberRole::Stranger) {
         facts.extend(fields!(member, MemberStatus {
             node_id, part, address, seat, linked, trouble, disk_full, quota_bytes, matched, heard, version, lag, snapshot_bytes, zone,
-            host_name, machine, secrets; own
+            host_name, machine, secrets; own round_trip
         }));
     }
     assert!(status.model_bytes >= status.state_bytes + status.log_bytes && status.history_after < revision);
@@ -68,7 +68,7 @@ fn request_after(request: &Request, answer: Answer, after: Position) -> Option<(
             )
         }
         Request::Unlock(..) => ("Get", Request::Get { key: "k".into(), read }),
-        Request::Get { .. } => ("LookUp", Request::LookUp(alloc::vec!["k".into()], read)),
+        Request::Get { .. } => ("LookUp", Request::LookUp(alloc::vec!["k".into()], alloc::vec![], read)),
         Request::LookUp(..) => ("View", Request::View),
         Request::View => ("ViewWith", Request::ViewWith { read }),
         Request::ViewWith { .. } => ("ViewOf", Request::ViewOf { range, read }),

@@ -91,7 +91,7 @@ fn init_beside_a_cluster_changes_nothing_also_at_a_new_replica() {
 #[test]
 fn init_names_what_it_has_waited_for_and_leaves_no_permission() {
     let mut fleet = waiting(2, false);
-    assert_refused(fleet.ask(1, Request::Init), "founding takes 3 replicas");
+    assert_refused(fleet.ask(1, Request::Init), "a new cluster takes 3 replicas");
     fleet.start();
     fleet.frozen = Some(2);
     assert_refused(fleet.ask(1, Request::Init), "h2:1 may belong to a cluster");

@@ -1,29 +1,36 @@
-//! `cjson.decode`. Unlike a parser of standard JSON, it takes strings of any bytes, and reads numbers as `tonumber` does.
+//! `cjson.decode`. Unlike a parser of standard JSON, it takes strings of any bytes, and reads numbers as
+//! `tonumber` does.
 
 use alloc::format;
 use alloc::vec::Vec;
 
 use mlua::{Error, Lua, LuaString, Result, Value};
 
-use super::super::budget::charge;
+use super::super::meter::{Meter, PORTION, metered};
 use super::super::values::MAX_DEPTH;
 
+/// The most bytes that Lua takes for an item of an array, and for a field of an object.
+const ITEM: usize = 16;
+const FIELD: usize = 40;
+
 pub(in super::super) fn decode(lua: &Lua, text: LuaString) -> Result<Value> {
-    let text = text.as_bytes();
-    charge(lua, text.len() / 2, text.len())?;
-    let mut reader = Reader { lua, text: &text, at: 0 };
-    let value = reader.value(0)?;
-    reader.skip_space();
-    if reader.at < text.len() { Err(reader.expected("the end")) } else { Ok(value) }
+    let text = &text.as_bytes()[..];
+    metered(lua, |meter| {
+        meter.spend_copying(text.len() / 2, text.len())?;
+        let mut reader = Reader { meter, text, at: 0 };
+        let value = reader.value(0)?;
+        reader.skip_space();
+        if reader.at < text.len() { Err(reader.expected("the end")) } else { Ok(value) }
+    })
 }
 
-struct Reader<'r> {
-    lua: &'r Lua,
+struct Reader<'r, 'l> {
+    meter: &'r mut Meter<'l>,
     text: &'r [u8],
     at: usize,
 }
 
-impl<'r> Reader<'r> {
+impl<'r> Reader<'r, '_> {
     fn expected(&self, what: &str) -> Error {
         Error::runtime(format!("Expected {what} but found invalid token at character {}", self.at + 1))
     }
@@ -35,13 +42,13 @@ impl<'r> Reader<'r> {
     }
 
     fn skip_space(&mut self) {
-        self.take_while(|byte| b" \t\r\n".contains(byte));
+        self.take_while(|byte| matches!(byte, b' ' | b'\t' | b'\r' | b'\n'));
     }
 
     /// Takes these bytes if they come next.
-    fn take(&mut self, bytes: &[u8]) -> bool {
-        let is_next = self.text[self.at..].starts_with(bytes);
-        self.at += if is_next { bytes.len() } else { 0 };
+    fn take<const LEN: usize>(&mut self, bytes: &[u8; LEN]) -> bool {
+        let is_next = self.text[self.at..].first_chunk() == Some(bytes);
+        self.at += if is_next { LEN } else { 0 };
         is_next
     }
 
@@ -51,7 +58,7 @@ impl<'r> Reader<'r> {
     }
 
     fn value(&mut self, depth: usize) -> Result<Value> {
-        charge(self.lua, 4, 0)?;
+        self.meter.spend(4)?;
         self.skip_space();
         if self.take(b"\"") {
             self.string()
@@ -67,14 +74,24 @@ impl<'r> Reader<'r> {
     /// Reads `true`, `false`, `null` or a number.
     fn word(&mut self) -> Result<Value> {
         let start = self.at;
-        let value = match self.take_while(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(byte)) {
+        let value = match self
+            .take_while(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'-' | b'.'))
+        {
             b"true" => Some(Value::Boolean(true)),
             b"false" => Some(Value::Boolean(false)),
             b"null" => Some(Value::NULL),
             [] | [b'.', ..] => None,
-            word => self.lua.coerce_number(Value::String(self.lua.create_string(word)?))?.map(Value::Number),
+            word => match core::str::from_utf8(word).ok().and_then(|word| word.parse().ok()) {
+                Some(decimal) => Some(Value::Number(decimal)),
+                None => {
+                    self.meter.lua.coerce_number(Value::String(self.meter.string(word)?))?.map(Value::Number)
+                }
+            },
         };
-        value.ok_or_else(|| Reader { at: start, ..*self }.expected("value"))
+        value.ok_or_else(|| {
+            self.at = start;
+            self.expected("value")
+        })
     }
 
     /// Reads the rest of an array or an object, up to its closing sign.
@@ -85,13 +102,18 @@ impl<'r> Reader<'r> {
                 self.at
             )));
         }
-        let table = self.lua.create_table()?;
+        let (table, mut count) = (self.meter.lua.create_table()?, 0_usize);
         if self.take_after_space(end) {
             return Ok(Value::Table(table));
         }
         loop {
+            if count >= PORTION && count.is_power_of_two() {
+                // Lua doubles a full table. The former fields of an object stay until they are moved.
+                self.meter.check_room(count * if end == b']' { ITEM } else { 2 * FIELD })?;
+            }
+            count += 1;
             if end == b']' {
-                table.raw_push(self.value(depth + 1)?)?;
+                table.raw_seti(count, self.value(depth + 1)?)?;
             } else {
                 let key = if self.take_after_space(b'"') {
                     self.string()?
@@ -116,9 +138,14 @@ impl<'r> Reader<'r> {
     fn string(&mut self) -> Result<Value> {
         let mut string = Vec::new();
         loop {
-            string.extend_from_slice(self.take_while(|byte| !b"\"\\\0".contains(byte)));
-            if self.take(b"\"") {
-                return self.lua.create_string(string).map(Value::String);
+            let plain = self.take_while(|byte| !matches!(byte, b'"' | b'\\' | 0));
+            let has_ended = self.take(b"\"");
+            if has_ended && string.is_empty() {
+                return self.meter.string(plain).map(Value::String);
+            }
+            string.extend_from_slice(plain);
+            if has_ended {
+                return self.meter.string(&string).map(Value::String);
             }
             let escaped = self.escape().ok_or_else(|| self.expected("an escape or the end of the string"))?;
             string.extend_from_slice(escaped.encode_utf8(&mut [0; 4]).as_bytes());

@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use diskeyval_core::host::store::Events;
 use diskeyval_core::host::{Notice, TooManyWatchers};
 use diskeyval_core::identity::Identity;
 use diskeyval_core::{Change, CloseReason, Command, Event, Expect, Outcome};
 
-use super::super::AGES;
-use super::super::calls::{Events, Node};
 use super::super::fixture::{Fixture, NAMES, end_all, id, knowing, set, until, wait_for_event};
+use super::super::{LONG_TIMEOUT, Node};
 
 /// Returns the next `n` changes, and skips other events.
-fn changes(events: &mut Events, n: usize) -> Vec<Change> {
+async fn changes(events: &mut Events, n: usize) -> Vec<Change> {
     let mut found = Vec::new();
     while found.len() < n {
-        match events.next_timeout(AGES).expect("a change in time") {
+        match events.next_timeout(LONG_TIMEOUT).await.expect("a change in time") {
             Notice::Event(Event::Change(change)) => found.push(change),
             other => assert!(!matches!(other, Notice::Lagged { .. } | Notice::Resync { .. }), "{other:?}"),
         }
@@ -23,17 +23,28 @@ fn changes(events: &mut Events, n: usize) -> Vec<Change> {
     found
 }
 
-pub(super) fn each_change_once_and_in_order(fixture: &Fixture<'_>) {
+/// Returns all further events of a node that has ended.
+async fn rest(events: &mut Events) -> Vec<Notice> {
+    let mut notices = Vec::new();
+    while let Some(notice) = events.next().await {
+        notices.push(notice);
+    }
+    notices
+}
+
+pub(super) async fn each_change_once_and_in_order(fixture: &Fixture<'_>) {
     const WRITES: usize = 300;
-    let nodes = fixture.three();
-    nodes[0].set("before", "nobody listens").expect("committed");
-    until("all have it", || nodes.iter().all(|node| node.view().is_ok_and(|view| view.len() == 1)));
+    let nodes = fixture.three().await;
+    nodes[0].set("before", "nobody listens").await.expect("committed");
+    for node in &nodes {
+        until("it has the key", async || node.view().await.is_ok_and(|view| view.len() == 1)).await;
+    }
     let events = |node: &Node| node.events().expect("room for a reader");
     let mut subscriptions: Vec<Events> = nodes.iter().chain(&nodes).map(events).collect();
-    let without_changes = nodes[0].events_without_changes().expect("room for a reader");
+    let mut without_changes = nodes[0].events_without_changes().expect("room for a reader");
     // A node handles the requests of a handle in order: once this is answered, every node reports events.
     for node in &nodes {
-        node.status().expect("it runs");
+        node.status().await.expect("it runs");
     }
     let mut expected: BTreeMap<u64, (Bytes, Option<Bytes>)> = BTreeMap::new();
     for round in 0..3 {
@@ -48,9 +59,12 @@ pub(super) fn each_change_once_and_in_order(fixture: &Fixture<'_>) {
             })
             .collect();
         // Pending writes are delayed, but take effect once all the same.
-        nodes[round].transfer_leadership(Some(nodes[(round + 1) % 3].id()), AGES).expect("it leads");
+        nodes[round]
+            .transfer_leadership(Some(nodes[(round + 1) % 3].id()), LONG_TIMEOUT)
+            .await
+            .expect("it leads");
         for (key, value, pending) in pending {
-            match pending.wait().expect("committed") {
+            match pending.await.expect("committed") {
                 Outcome::Set { revision } => assert_eq!(expected.insert(revision, (key, Some(value))), None),
                 Outcome::Deleted { revision, found: true } => {
                     assert_eq!(expected.insert(revision, (key, None)), None);
@@ -60,51 +74,58 @@ pub(super) fn each_change_once_and_in_order(fixture: &Fixture<'_>) {
             }
         }
     }
-    nodes[1].compare_and_set("k1", Expect::Revision(1), "never").map(drop).expect("decided");
-    let last = nodes[2].set("last", "").expect("committed").revision;
+    nodes[1].compare_and_set("k1", Expect::Revision(1), "never").await.map(drop).expect("decided");
+    let last = nodes[2].set("last", "").await.expect("committed").revision;
     expected.insert(last, ("last".into(), Some(Bytes::new())));
     for events in &mut subscriptions {
-        let told = changes(events, expected.len());
+        let told = changes(events, expected.len()).await;
         let told = told.into_iter().map(|change| (change.revision, (change.key, change.value)));
         assert!(told.eq(expected.clone()), "each once, in the order of revisions");
     }
-    end_all(&nodes);
+    end_all(&nodes).await;
     for mut events in subscriptions {
-        assert!(!events.any(|notice| notice.change().is_some()), "nothing is told twice");
+        assert!(
+            rest(&mut events).await.iter().all(|notice| notice.change().is_none()),
+            "nothing is told twice"
+        );
     }
-    let (leaders, others): (Vec<_>, Vec<_>) =
-        without_changes.partition(|notice| matches!(notice, Notice::Event(Event::Leader { .. })));
+    let (leaders, others): (Vec<_>, Vec<_>) = rest(&mut without_changes)
+        .await
+        .into_iter()
+        .partition(|notice| matches!(notice, Notice::Event(Event::Leader { .. })));
     assert!(!leaders.is_empty() && others.iter().all(|notice| notice.change().is_none()), "{others:?}");
 }
 
-pub(super) fn too_many_readers(fixture: &Fixture<'_>) {
-    let node = fixture.alone_with(|config| config.limits.max_watchers = 2);
+pub(super) async fn too_many_readers(fixture: &Fixture<'_>) {
+    let node = fixture.alone_with(|config| config.limits.max_watchers = 2).await;
     let (mut first, second) = (node.events().expect("one"), node.events().expect("two"));
-    let error = node.events().err().expect("three are too many");
+    let error = node.events().expect_err("three are too many");
     assert_eq!(error, TooManyWatchers { limit: 2 });
     assert!(error.to_string().contains("maxWatchers"), "{error}");
     // The existing readers have lost no events, and one that is dropped makes room for another.
     drop(second);
     let mut third = node.events().expect("two");
-    let revision = node.set("k", "v").expect("committed").revision;
-    assert_eq!(changes(&mut first, 1)[0].revision, revision);
-    assert_eq!(changes(&mut third, 1)[0].revision, revision);
-    until("it is counted", || node.metrics().watchers_refused == 1);
-    node.end();
+    let revision = node.set("k", "v").await.expect("committed").revision;
+    assert_eq!(changes(&mut first, 1).await[0].revision, revision);
+    assert_eq!(changes(&mut third, 1).await[0].revision, revision);
+    until("it is counted", async || node.metrics().watchers_refused == 1).await;
+    node.end().await;
 }
 
-pub(super) fn who_is_too_slow(fixture: &Fixture<'_>) {
+pub(super) async fn who_is_too_slow(fixture: &Fixture<'_>) {
     const WRITES: usize = 17_000;
-    let node = fixture.alone(fixture.config("n1"));
+    let node = fixture.alone(fixture.config("n1")).await;
     let (mut slow, mut other) =
         (node.events().expect("room for a reader"), node.events().expect("room for a reader"));
-    node.status().expect("it listens now");
+    node.status().await.expect("it listens now");
     let mut revisions = Vec::new();
     while revisions.len() < WRITES {
         let batch: Vec<_> = (0..1000).map(|_| node.submit(set("k", "v"))).collect();
         let first = revisions.len();
-        revisions.extend(batch.into_iter().map(|write| write.wait().expect("committed").revision()));
-        let told = changes(&mut other, revisions.len() - first);
+        for write in batch {
+            revisions.push(write.await.expect("committed").revision());
+        }
+        let told = changes(&mut other, revisions.len() - first).await;
         assert!(told.iter().map(|change| change.revision).eq(revisions[first..].iter().copied()));
     }
     let mut read = 0;
@@ -122,57 +143,63 @@ pub(super) fn who_is_too_slow(fixture: &Fixture<'_>) {
     assert!(missed > 0 && read + usize::try_from(missed).expect("few") == WRITES, "{read} and {missed}");
     // The gap is reported once, and then the next event follows.
     assert_eq!(slow.try_next(), None);
-    let next = node.set("k", "w").expect("committed").revision;
-    assert_eq!(changes(&mut slow, 1)[0].revision, next);
-    node.end();
+    let next = node.set("k", "w").await.expect("committed").revision;
+    assert_eq!(changes(&mut slow, 1).await[0].revision, next);
+    node.end().await;
 }
 
-pub(super) fn what_else_is_told(fixture: &Fixture<'_>) {
-    let nodes = fixture.found(&NAMES, |name| fixture.durable(name));
+pub(super) async fn what_else_is_told(fixture: &Fixture<'_>) {
+    let nodes = fixture.found(&NAMES, |name| fixture.durable(name)).await;
     let mut events = nodes[0].events().expect("room for a reader");
-    nodes[0].status().expect("it listens now");
-    nodes[0].transfer_leadership(Some(id("n2")), AGES).expect("it leads");
-    nodes[0].transfer_leadership(Some(id("n1")), AGES).expect("it leads");
-    let term = nodes[0].status().expect("it runs").term;
+    nodes[0].status().await.expect("it listens now");
+    nodes[0].transfer_leadership(Some(&id("n2")), LONG_TIMEOUT).await.expect("it leads");
+    nodes[0].transfer_leadership(Some(&id("n1")), LONG_TIMEOUT).await.expect("it leads");
+    let term = nodes[0].status().await.expect("it runs").term;
     wait_for_event(
         &mut events,
         "that it leads",
         |event| matches!(event, Event::Leader { leader: Some(leader), term: reign } if *leader == id("n1") && *reign <= term),
-    );
+    ).await;
     let port = nodes[2].local_addr().port();
-    nodes[2].end();
+    nodes[2].end().await;
     let third = Identity::Node(id("n3"));
     wait_for_event(
         &mut events,
         "that n3 has said goodbye",
         |event| matches!(event, Event::LinkDown { peer, why: CloseReason::Goodbye(_) } if *peer == third),
-    );
+    )
+    .await;
     wait_for_event(
         &mut events,
         "that n3 is not reached",
         |event| matches!(event, Event::Unreachable { peer, .. } if *peer == id("n3")),
-    );
+    )
+    .await;
     let told = nodes[..2].iter().fold(fixture.durable("n3"), knowing).listen("127.0.0.1", port);
     let back = fixture.start(told);
     wait_for_event(
         &mut events,
         "that n3 is there again",
         |event| matches!(event, Event::LinkUp { peer } if *peer == id("n3")),
-    );
-    back.wait_ready(AGES).expect("admitted");
+    )
+    .await;
+    back.wait_ready(LONG_TIMEOUT).await.expect("admitted");
 
     // When the node ends, the events end once all were read.
     let mut unread = nodes[0].events().expect("room for a reader");
-    nodes[0].status().expect("it listens now");
-    let last = nodes[0].set("k", "v").expect("committed").revision;
+    nodes[0].status().await.expect("it listens now");
+    let last = nodes[0].set("k", "v").await.expect("committed").revision;
     assert!(!unread.is_over());
-    nodes[0].end();
+    nodes[0].end().await;
     assert!(!unread.is_over(), "there is something to be read");
-    assert!(unread.any(|notice| notice.change().is_some_and(|change| change.revision == last)));
-    assert_eq!(unread.by_ref().find(|notice| notice.change().is_some()), None);
+    let last_change = rest(&mut unread).await.iter().rev().find_map(|notice| Some(notice.change()?.revision));
+    assert_eq!(last_change, Some(last));
     assert!(unread.is_over());
-    assert_eq!((unread.next(), unread.try_next(), unread.next_timeout(AGES)), (None, None, None));
+    assert_eq!(
+        (unread.next().await, unread.try_next(), unread.next_timeout(LONG_TIMEOUT).await),
+        (None, None, None)
+    );
     let mut late = nodes[0].events().expect("room for a reader");
-    assert_eq!((late.next(), late.is_over()), (None, true));
-    end_all(&[nodes[1].clone(), back]);
+    assert_eq!((late.next().await, late.is_over()), (None, true));
+    end_all(&[nodes[1].clone(), back]).await;
 }

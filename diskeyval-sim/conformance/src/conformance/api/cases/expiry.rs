@@ -3,170 +3,187 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use diskeyval_core::host::wait;
 use diskeyval_core::{Expect, Expiry, KeyRange, Op, Read, Refusal};
 
-use super::super::AGES;
-use super::super::calls::{Change, Node, Parcel, ParcelChange};
 use super::super::fixture::{Fixture, end_all, refused, until, value};
+use super::super::{LONG_TIMEOUT, Node, Parcel, Parcels};
 
 /// So short that a test can wait for it, and long enough for a busy machine to renew it.
 const TTL: Duration = Duration::from_secs(2);
 
-pub(super) fn keys_that_expire(fixture: &Fixture<'_>) {
-    let nodes = fixture.three();
+pub(super) async fn keys_that_expire(fixture: &Fixture<'_>) {
+    let nodes = fixture.three().await;
     // On a busy machine, the key may expire between these two calls.
-    let is_persisted = |ttl: &Duration| {
-        nodes[0].set_with("persisted", "1", *ttl).expect("committed");
-        nodes[1].expire("persisted", Expiry::Never).expect("committed")
+    let is_persisted = async |ttl: Duration| {
+        nodes[0].set_with("persisted", "1", ttl).await.expect("committed");
+        nodes[1].expire("persisted", Expiry::Never).await.expect("committed")
     };
-    let ttl = [Duration::from_millis(300), TTL, TTL * 5].into_iter().find(is_persisted).expect("it is there");
-    nodes[0].set_with("kept", "1", ttl).expect("committed");
-    nodes[1].set("kept", "2").expect("committed");
-    nodes[0].typed_set_with("parcel", Parcel::default(), TTL * 1000).expect("committed");
+    let mut ttl = Duration::from_millis(300);
+    while !is_persisted(ttl).await {
+        ttl *= 5;
+        assert!(ttl < LONG_TIMEOUT, "the key is never there");
+    }
+    nodes[0].set_with("kept", "1", ttl).await.expect("committed");
+    nodes[1].set("kept", "2").await.expect("committed");
+    nodes[0].parcels().set_with("parcel", &Parcel::default(), TTL * 1000).await.expect("committed");
     let asked = Instant::now();
-    nodes[0].set_with("session", "ann", ttl).expect("committed");
-    assert_eq!(nodes[1].expire("nothing", ttl), Ok(false));
-    until("it is gone", || value(&nodes[2], "session").is_none());
+    nodes[0].set_with("session", "ann", ttl).await.expect("committed");
+    assert_eq!(nodes[1].expire("nothing", ttl).await, Ok(false));
+    until("it is gone", async || value(&nodes[2], "session").await.is_none()).await;
     assert!(asked.elapsed() >= ttl, "it is gone too early");
-    let view = nodes[2].view_with(Read::Linearizable).expect("all keys");
+    let view = nodes[2].view_with(Read::Linearizable).await.expect("all keys");
     assert_eq!((view.len(), view.expires_in(b"kept"), view.expires_in(b"persisted")), (3, None, None));
     assert!(view.expires_in(b"parcel").is_some_and(|left| left > TTL));
-    assert!(matches!(refused(nodes[0].set_with("k", "v", Duration::ZERO)), Refusal::BadBatch { .. }));
-    end_all(&nodes);
+    assert!(matches!(refused(nodes[0].set_with("k", "v", Duration::ZERO).await), Refusal::BadBatch { .. }));
+    end_all(&nodes).await;
 }
 
 /// A session that is changed or used ends with its lease all the same.
-pub(super) fn changed_keys_expire(fixture: &Fixture<'_>) {
-    let nodes = fixture.three();
-    let lease = nodes[0].lease(AGES).expect("granted");
+pub(super) async fn changed_keys_expire(fixture: &Fixture<'_>) {
+    let nodes = fixture.three().await;
+    let lease = nodes[0].lease(LONG_TIMEOUT).await.expect("granted");
     for key in ["updated", "swapped", "typed", "used"] {
-        nodes[0].typed_set_with(key, Parcel::default(), lease.id()).expect("committed");
+        nodes[0].parcels().set_with(key, &Parcel::default(), lease.id()).await.expect("committed");
     }
-    nodes[1].update("updated", Box::new(|_: Option<&[u8]>| "2".into()) as Change).expect("committed");
-    let before = nodes[1].get_with("swapped", Read::Linearizable).expect("read").expect("it is there");
-    let swap = nodes[1].compare_and_set("swapped", Expect::Revision(before.revision), "2");
+    nodes[1].update("updated", |_: Option<&[u8]>| "2").await.expect("committed");
+    let before = nodes[1].get_with("swapped", Read::Linearizable).await.expect("read").expect("it is there");
+    let swap = nodes[1].compare_and_set("swapped", Expect::Revision(before.revision), "2").await;
     assert!(swap.expect("committed").swapped());
     let change = |found: Option<Parcel>| found.expect("it is there");
-    nodes[1].typed_update("typed", Box::new(change) as ParcelChange).expect("committed");
-    assert_eq!(nodes[1].count(KeyRange::all()), Ok(4));
-    lease.revoke().expect("committed");
-    assert_eq!(nodes[2].len(), Ok(0));
+    nodes[1].parcels().update("typed", change).await.expect("committed");
+    assert_eq!(nodes[1].count(KeyRange::all()).await, Ok(4));
+    lease.revoke().await.expect("committed");
+    assert_eq!(nodes[2].len().await, Ok(0));
 
     for value in ["1".to_owned(), "large".repeat(20_000)] {
-        nodes[0].set_with("used", value, AGES).expect("committed");
-        let used = nodes[1].get_and_expire("used", Expiry::Never);
-        assert_eq!(used, nodes[2].get_with("used", Read::Linearizable));
+        nodes[0].set_with("used", value, LONG_TIMEOUT).await.expect("committed");
+        let used = nodes[1].get_and_expire("used", Expiry::Never).await;
+        assert_eq!(used, nodes[2].get_with("used", Read::Linearizable).await);
     }
-    let view = nodes[2].view_with(Read::Linearizable).expect("all keys");
+    let view = nodes[2].view_with(Read::Linearizable).await.expect("all keys");
     assert_eq!((view.len(), view.expires_in(b"used")), (1, None));
-    assert_eq!(nodes[1].get_and_expire("none", AGES), Ok(None));
-    end_all(&nodes);
+    assert_eq!(nodes[1].get_and_expire("none", LONG_TIMEOUT).await, Ok(None));
+    end_all(&nodes).await;
 }
 
-pub(super) fn leases(fixture: &Fixture<'_>) {
-    let nodes = fixture.three();
-    let lease = nodes[0].lease(TTL).expect("granted");
-    nodes[1].set_with("a", "1", lease.id()).expect("any node can use it");
-    assert!(!lease.wait_lost(TTL + TTL / 2), "it is renewed");
+pub(super) async fn leases(fixture: &Fixture<'_>) {
+    let nodes = fixture.three().await;
+    let lease = nodes[0].lease(TTL).await.expect("granted");
+    nodes[1].set_with("a", "1", lease.id()).await.expect("any node can use it");
+    assert!(!lease.wait_lost(TTL + TTL / 2).await, "it is renewed");
     assert!(!lease.is_lost() && lease.remaining() <= TTL);
-    assert_eq!(value(&nodes[2], "a").as_deref(), Some("1"));
+    assert_eq!(value(&nodes[2], "a").await.as_deref(), Some("1"));
     let id = lease.id();
-    lease.revoke().expect("committed");
-    assert_eq!(value(&nodes[2], "a"), None);
-    assert_eq!(refused(nodes[1].set_with("a", "1", id)), Refusal::LeaseEnded);
+    lease.revoke().await.expect("committed");
+    assert_eq!(value(&nodes[2], "a").await, None);
+    assert_eq!(refused(nodes[1].set_with("a", "1", id).await), Refusal::LeaseEnded);
 
-    let dropped = nodes[0].lease(TTL).expect("granted");
-    nodes[0].set_with("b", "1", dropped.id()).expect("committed");
+    let dropped = nodes[0].lease(TTL).await.expect("granted");
+    nodes[0].set_with("b", "1", dropped.id()).await.expect("committed");
     drop(dropped);
-    until("it has ended", || value(&nodes[1], "b").is_none());
+    until("it has ended", async || value(&nodes[1], "b").await.is_none()).await;
 
-    let lost = nodes[2].lease(TTL).expect("granted");
-    nodes[2].set_with("c", "1", lost.id()).expect("committed");
-    nodes[2].end();
-    assert!(lost.is_lost() && lost.wait_lost(AGES));
-    until("the others let it end", || value(&nodes[0], "c").is_none());
-    assert_eq!(refused(nodes[0].lease(Duration::ZERO).map(drop)), Refusal::BadTtl { given: Duration::ZERO });
-    end_all(&nodes);
+    let lost = nodes[2].lease(TTL).await.expect("granted");
+    nodes[2].set_with("c", "1", lost.id()).await.expect("committed");
+    nodes[2].end().await;
+    assert!(lost.is_lost() && lost.wait_lost(LONG_TIMEOUT).await);
+    until("the others let it end", async || value(&nodes[0], "c").await.is_none()).await;
+    assert_eq!(
+        refused(nodes[0].lease(Duration::ZERO).await.map(drop)),
+        Refusal::BadTtl { given: Duration::ZERO }
+    );
+    end_all(&nodes).await;
 }
 
-pub(super) fn locks(fixture: &Fixture<'_>) {
-    let nodes = fixture.three();
-    let first = nodes[0].lock("jobs", TTL).expect("it is free");
-    assert!(nodes[1].try_lock("jobs", TTL).expect("an answer").is_none());
-    assert!(nodes[1].lock_timeout("jobs", TTL, Duration::from_millis(50)).expect("an answer").is_none());
-    let other = nodes[1].try_lock("jobs/1", TTL).expect("an answer").expect("another lock");
-    let keys = || nodes[0].view_with(Read::Linearizable).expect("all keys");
-    let queue = || keys().range(&KeyRange::prefix("lock/4/")).count();
+pub(super) async fn locks(fixture: &Fixture<'_>) {
+    let nodes = fixture.three().await;
+    let first = nodes[0].lock("jobs", TTL).await.expect("it is free");
+    assert!(nodes[1].try_lock("jobs", TTL).await.expect("an answer").is_none());
+    assert!(
+        nodes[1].lock_timeout("jobs", TTL, Duration::from_millis(50)).await.expect("an answer").is_none()
+    );
+    let other = nodes[1].try_lock("jobs/1", TTL).await.expect("an answer").expect("another lock");
+    let keys = async || nodes[0].view_with(Read::Linearizable).await.expect("all keys");
+    let queue = async || keys().await.range(&KeyRange::prefix("lock/4/")).count();
     // A call that gives up does not wait until its place is deleted.
-    until("only the holder is in the queue", || queue() == 1);
+    until("only the holder is in the queue", async || queue().await == 1).await;
     let mut tokens = vec![first.token()];
     thread::scope(|scope| {
         let mut waiting = Vec::new();
         for node in &nodes[1..] {
             // Each thread releases the lock itself, so that a wrong order fails and does not hang.
             waiting.push(scope.spawn(|| {
-                let lock = node.lock("jobs", TTL).expect("it waits its turn");
-                nodes[0].set_with("holder", "1", lock.lease()).expect("committed");
-                lock.token()
+                wait(async {
+                    let lock = node.lock("jobs", TTL).await.expect("it waits its turn");
+                    nodes[0].set_with("holder", "1", lock.lease()).await.expect("committed");
+                    lock.token()
+                })
             }));
-            until("it waits", || queue() == 1 + waiting.len());
+            wait(until("it waits", async || queue().await == 1 + waiting.len()));
         }
-        assert!(!first.is_lost() && !first.wait_lost(Duration::ZERO));
-        first.unlock().expect("committed");
+        assert!(!first.is_lost() && !wait(first.wait_lost(Duration::ZERO)));
+        wait(first.unlock()).expect("committed");
         tokens.extend(waiting.into_iter().map(|holder| holder.join().expect("no panic")));
     });
     assert!(tokens.is_sorted() && tokens.len() == 3, "{tokens:?}");
-    until("all have released it", || value(&nodes[0], "holder").is_none());
-    until("the queue is empty", || queue() == 0);
-    assert!(nodes[2].try_lock("jobs", TTL).expect("an answer").is_some());
+    until("all have released it", async || value(&nodes[0], "holder").await.is_none()).await;
+    until("the queue is empty", async || queue().await == 0).await;
+    assert!(nodes[2].try_lock("jobs", TTL).await.expect("an answer").is_some());
     drop(other);
 
-    a_deleted_key_is_a_lost_lock(fixture, &nodes);
+    a_deleted_key_is_a_lost_lock(fixture, &nodes).await;
 
     // Without the others, a node cannot renew its lease. Its program gets to know that.
-    let [released, lost] = ["released", "lost"].map(|name| nodes[0].lock(name, TTL).expect("it is free"));
-    released.unlock().expect("it was held");
-    nodes[1..].iter().for_each(|node| node.end());
-    assert!(lost.wait_lost(AGES) && lost.is_lost());
-    assert_eq!(refused(lost.unlock()), Refusal::LeaseEnded);
-    end_all(&nodes);
+    let released = nodes[0].lock("released", TTL).await.expect("it is free");
+    let lost = nodes[0].lock("lost", TTL).await.expect("it is free");
+    released.unlock().await.expect("it was held");
+    end_all(&nodes[1..]).await;
+    assert!(lost.wait_lost(LONG_TIMEOUT).await && lost.is_lost());
+    assert_eq!(refused(lost.unlock().await), Refusal::LeaseEnded);
+    end_all(&nodes).await;
 }
 
 /// The leases outlive the case, so only the deletion can tell the holder.
-fn a_deleted_key_is_a_lost_lock(fixture: &Fixture<'_>, nodes: &[Node]) {
-    let delete = |by: &Node, queue: &'static str| {
-        let page = by.scan(KeyRange::prefix(queue), Read::Linearizable).expect("read");
-        assert!(by.batch(Op::delete(page.pairs[0].0.clone())).expect("committed").applied);
+async fn a_deleted_key_is_a_lost_lock(fixture: &Fixture<'_>, nodes: &[Node]) {
+    let delete = async |by: &Node, queue: &'static str| {
+        let page = by.scan(KeyRange::prefix(queue), Read::Linearizable).await.expect("read");
+        assert!(by.batch(Op::delete(page.pairs[0].0.clone())).await.expect("committed").applied);
     };
-    let here = nodes[0].lock("here", AGES * 10).expect("it is free");
-    delete(&nodes[0], "lock/4/here/");
+    let here = nodes[0].lock("here", LONG_TIMEOUT * 10).await.expect("it is free");
+    delete(&nodes[0], "lock/4/here/").await;
     assert!(here.is_lost(), "the node knows it before it answers");
-    let there = nodes[0].campaign("there", AGES * 10)().expect("the node runs").expect("elected");
-    delete(&nodes[1], "lock/5/there/");
-    assert!(there.wait_lost(AGES) && there.is_lost());
-    assert_eq!(refused(there.unlock()), Refusal::LeaseEnded);
+    let there =
+        nodes[0].campaign("there", LONG_TIMEOUT * 10).next().await.expect("the node runs").expect("elected");
+    delete(&nodes[1], "lock/5/there/").await;
+    assert!(there.wait_lost(LONG_TIMEOUT).await && there.is_lost());
+    assert_eq!(refused(there.unlock().await), Refusal::LeaseEnded);
 
     // This node has room for one watch.
-    let node = fixture.alone_with(|config| config.limits.max_reads = 1);
-    let [kept, lost] = ["kept", "lost"].map(|name| node.lock(name, AGES * 10).expect("it is free"));
-    delete(&node, "lock/4/lost/");
-    assert!(lost.wait_lost(AGES) && !kept.is_lost());
-    node.end();
+    let node = fixture.alone_with(|config| config.limits.max_reads = 1).await;
+    let kept = node.lock("kept", LONG_TIMEOUT * 10).await.expect("it is free");
+    let lost = node.lock("lost", LONG_TIMEOUT * 10).await.expect("it is free");
+    delete(&node, "lock/4/lost/").await;
+    assert!(lost.wait_lost(LONG_TIMEOUT).await && !kept.is_lost());
+    node.end().await;
 }
 
-pub(super) fn elections(fixture: &Fixture<'_>) {
-    let nodes = fixture.three();
+pub(super) async fn elections(fixture: &Fixture<'_>) {
+    let nodes = fixture.three().await;
     let mut first = nodes[0].campaign("cleanup", TTL);
-    let leads = first().expect("the node runs").expect("elected");
+    let leads = first.next().await.expect("the node runs").expect("elected");
     thread::scope(|scope| {
-        let next =
-            scope.spawn(|| nodes[1].campaign("cleanup", TTL)().expect("the node runs").expect("elected"));
-        until("there is another candidate", || nodes[0].len() == Ok(2));
+        let next = scope.spawn(|| {
+            wait(async {
+                nodes[1].campaign("cleanup", TTL).next().await.expect("the node runs").expect("elected")
+            })
+        });
+        wait(until("there is another candidate", async || nodes[0].len().await == Ok(2)));
         let token = leads.token();
         drop(leads);
         assert!(next.join().expect("no panic").token() > token);
     });
-    nodes[0].end();
-    assert!(first().is_none(), "its node has ended");
-    end_all(&nodes);
+    nodes[0].end().await;
+    assert!(first.next().await.is_none(), "its node has ended");
+    end_all(&nodes).await;
 }

@@ -4,12 +4,12 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
-use diskeyval_core::host::{Notice, Swap};
+use diskeyval_core::host::store::Events;
+use diskeyval_core::host::{Notice, Swap, wait};
 use diskeyval_core::{Error, Event, Expect, Read};
 
-use super::super::AGES;
-use super::super::calls::{Events, Node};
-use super::super::fixture::Fixture;
+use super::super::fixture::{Fixture, end_all, leader};
+use super::super::{LONG_TIMEOUT, Node};
 use crate::processes::lock;
 use diskeyval_checker::history::{Action, Event as Told, History, Operation, Outcome, Record};
 use diskeyval_checker::report::check;
@@ -46,7 +46,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 /// Runs one client. Its choices depend only on its number.
-fn client(number: u64, node: &Node, recorder: &Recorder) {
+async fn client(number: u64, node: &Node, recorder: &Recorder) {
     let mut choice = number.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     for serial in 0..OPERATIONS {
         choice ^= choice << 13;
@@ -57,25 +57,25 @@ fn client(number: u64, node: &Node, recorder: &Recorder) {
         let call = recorder.now();
         let (action, revision) = match choice / 7 % 8 {
             0..=2 => {
-                let result = node.set(key.clone(), value.clone());
+                let result = node.set(key.clone(), value.clone()).await;
                 let revision = result.as_ref().ok().map(|commit| commit.revision);
                 (Action::Set { value, outcome: outcome(result.map(drop)) }, revision)
             }
             3..=5 => {
-                let result = node.get_with(key.clone(), Read::Linearizable);
+                let result = node.get_with(key.clone(), Read::Linearizable).await;
                 let revision =
                     result.as_ref().ok().and_then(|found| found.as_ref().map(|found| found.revision));
                 let result = result.map(|found| found.map(|found| text(&found.value)));
                 (Action::Get { outcome: outcome(result) }, revision)
             }
             6 => {
-                let result = node.delete(key.clone());
+                let result = node.delete(key.clone()).await;
                 let revision =
                     result.as_ref().ok().filter(|deleted| deleted.found).map(|deleted| deleted.revision);
                 (Action::Delete { outcome: outcome(result.map(|deleted| deleted.found)) }, revision)
             }
             _ => {
-                let result = node.compare_and_set(key.clone(), Expect::Absent, value.clone());
+                let result = node.compare_and_set(key.clone(), Expect::Absent, value.clone()).await;
                 let (result, revision) = match result {
                     Ok(Swap::Swapped { revision }) => (Ok(true), Some(revision)),
                     Ok(Swap::Mismatch { .. }) => (Ok(false), None),
@@ -98,10 +98,10 @@ fn client(number: u64, node: &Node, recorder: &Recorder) {
 }
 
 /// Records the events of a node until the node has ended.
-fn read_events(node: &Node, mut events: Events, recorder: &Recorder) {
+async fn read_events(node: &Node, mut events: Events, recorder: &Recorder) {
     let name = node.id().to_string();
     while !events.is_over() {
-        match events.next_timeout(AGES) {
+        match events.next_timeout(LONG_TIMEOUT).await {
             Some(Notice::Event(Event::Change(change))) => recorder.write(Record::Event(Told {
                 node: name.clone(),
                 key: text(&change.key),
@@ -116,35 +116,34 @@ fn read_events(node: &Node, mut events: Events, recorder: &Recorder) {
     }
 }
 
-pub(super) fn many_clients(fixture: &Fixture<'_>) {
-    let cluster = fixture.dev(3);
-    let nodes = cluster.nodes();
+pub(super) async fn many_clients(fixture: &Fixture<'_>) {
+    let nodes = fixture.dev(|config| config).nodes;
     let recorder = Recorder { records: Mutex::default(), zero: Instant::now() };
     for node in &nodes {
-        node.wait_ready(AGES).expect("admitted");
+        node.wait_ready(LONG_TIMEOUT).await.expect("admitted");
     }
     thread::scope(|scope| {
         for node in &nodes {
             let (events, recorder) = (node.events().expect("room for a reader"), &recorder);
-            scope.spawn(move || read_events(node, events, recorder));
+            scope.spawn(move || wait(read_events(node, events, recorder)));
         }
         let clients: Vec<_> = (0..CLIENTS)
             .map(|number| {
                 let node = &nodes[usize::try_from(number % 3).expect("small")];
                 let recorder = &recorder;
-                scope.spawn(move || client(number, node, recorder))
+                scope.spawn(move || wait(client(number, node, recorder)))
             })
             .collect();
-        let leader = cluster.leader(AGES).expect("a leader");
+        let leader = &nodes[wait(leader(&nodes))];
         // This happens when a good part of the operations is done.
         while lock(&recorder.records).len() < 500 {
             thread::yield_now();
         }
-        leader.end();
+        wait(leader.end());
         for client in clients {
             client.join().expect("no client panics");
         }
-        cluster.end();
+        wait(end_all(&nodes));
     });
     let history: History = lock(&recorder.records).drain(..).collect();
     let report = check(&history);

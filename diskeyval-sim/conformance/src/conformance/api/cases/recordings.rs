@@ -8,18 +8,19 @@ use diskeyval_core::record::{FlightRecording, Note, Replay, RequestKind, Step};
 
 use super::super::fixture::{Fixture, NAMES, end_all, until};
 
-pub(super) fn both(fixture: &Fixture<'_>) {
+pub(super) async fn both(fixture: &Fixture<'_>) {
     let dir = fixture.dir("recordings/full");
-    let nodes = fixture.found(&NAMES, |name| fixture.durable(name).record(&dir));
-    nodes[1].set("secret", "value").expect("committed");
-    end_all(&nodes[1..]);
+    let nodes = fixture.found(&NAMES, |name| fixture.durable(name).record(&dir)).await;
+    nodes[1].set("secret", "value").await.expect("committed");
+    end_all(&nodes[1..]).await;
     let files_of =
         |dir: &str| fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry").path());
-    until("a node that has lost its leader writes its flight recording", || {
+    until("a node that has lost its leader writes its flight recording", async || {
         files_of(&fixture.dir("n1"))
             .any(|file| fs::read(file).is_ok_and(|bytes| FlightRecording::from_bytes(&bytes).is_ok()))
-    });
-    nodes[0].end();
+    })
+    .await;
+    nodes[0].end().await;
 
     let bytes = nodes[1].record().expect("it is on by default, and outlives the node").to_bytes();
     let notes = FlightRecording::from_bytes(&bytes).expect("a recording").notes();
@@ -41,10 +42,10 @@ pub(super) fn both(fixture: &Fixture<'_>) {
     }
 }
 
-pub(super) fn neither(fixture: &Fixture<'_>) {
-    let node = fixture.alone_with(|config: &mut Config| config.limits.flight_bytes = 0);
+pub(super) async fn neither(fixture: &Fixture<'_>) {
+    let node = fixture.alone_with(|config: &mut Config| config.limits.flight_bytes = 0).await;
     assert!(node.record().is_none());
-    node.end();
+    node.end().await;
     fs::write(fixture.dir("file"), "").expect("a file");
     let refusal = fixture.refusal(fixture.config("n1").record(&fixture.dir("file")));
     assert!(

@@ -8,9 +8,8 @@ use std::time::Duration;
 use diskeyval_core::host::StartError;
 use diskeyval_core::{ConfigError, Expiry, Redis};
 
-use super::super::AGES;
-use super::super::calls::Node;
 use super::super::fixture::{Fixture, NAMES, end_all, value};
+use super::super::{LONG_TIMEOUT, Node};
 
 /// A connection to the port of a node.
 struct Client(TcpStream);
@@ -18,7 +17,7 @@ struct Client(TcpStream);
 impl Client {
     fn of(node: &Node) -> Client {
         let stream = TcpStream::connect(node.redis_addr().expect("configured")).expect("it listens");
-        stream.set_read_timeout(Some(AGES)).expect("a timeout");
+        stream.set_read_timeout(Some(LONG_TIMEOUT)).expect("a timeout");
         Client(stream)
     }
 
@@ -56,14 +55,14 @@ impl Client {
     }
 }
 
-pub(super) fn clients(fixture: &Fixture<'_>) {
+pub(super) async fn clients(fixture: &Fixture<'_>) {
     let mut redis = Redis::listen("127.0.0.1", 0).expect("an address");
     redis.sentinel = Some(redis.listen.clone());
-    let nodes = fixture.found_with(&NAMES, |config| config.redis = Some(redis.clone()));
+    let nodes = fixture.found_with(&NAMES, |config| config.redis = Some(redis.clone())).await;
     let [mut one, mut two, mut three] = [&nodes[0], &nodes[1], &nodes[2]].map(Client::of);
     one.ask("SET k v", "+OK\r\n");
     two.ask("GET k", "$1\r\nv\r\n");
-    assert_eq!(value(&nodes[2], "k").as_deref(), Some("v"));
+    assert_eq!(value(&nodes[2], "k").await.as_deref(), Some("v"));
 
     // Requests that are sent at once are carried out in their order.
     one.send("SET a 1\r\nINCR a\r\nGET a\r\nAPPEND a x\r\nPING\r\nINCR a\r\nMGET a none\r\nDEL a k\r\n");
@@ -94,10 +93,10 @@ pub(super) fn clients(fixture: &Fixture<'_>) {
 
     // Messages about keys that other clients have changed.
     three.ask("SUBSCRIBE __keyevent@0__:set", "*3\r\n$9\r\nsubscribe\r\n$18\r\n__keyevent@0__:set\r\n:1\r\n");
-    nodes[0].set("told", "x").expect("committed");
+    nodes[0].set("told", "x").await.expect("committed");
     three.expect("*3\r\n$7\r\nmessage\r\n$18\r\n__keyevent@0__:set\r\n$4\r\ntold\r\n");
     two.ask("PSUBSCRIBE *:expired", "*3\r\n$10\r\npsubscribe\r\n$9\r\n*:expired\r\n:1\r\n");
-    nodes[0].set_with("gone", "x", Expiry::After(Duration::from_millis(20))).expect("committed");
+    nodes[0].set_with("gone", "x", Expiry::After(Duration::from_millis(20))).await.expect("committed");
     two.expect("*4\r\n$8\r\npmessage\r\n$9\r\n*:expired\r\n$22\r\n__keyevent@0__:expired\r\n$4\r\ngone\r\n");
 
     // A message reaches the subscribers of other nodes.
@@ -117,19 +116,19 @@ pub(super) fn clients(fixture: &Fixture<'_>) {
         &format!("*2\r\n$9\r\n127.0.0.1\r\n${}\r\n{port}\r\n", port.len()),
     );
 
-    end_all(&nodes);
+    end_all(&nodes).await;
     assert_eq!(one.rest(), "");
     TcpListener::bind(address).expect("it is free");
 }
 
-pub(super) fn passwords(fixture: &Fixture<'_>) {
+pub(super) async fn passwords(fixture: &Fixture<'_>) {
     let mut config = fixture.config("n1");
     config.redis = Redis::listen("0.0.0.0", 0).ok();
     let refusal = fixture.refusal(config.clone());
     assert!(matches!(refusal, StartError::Config(ConfigError::OpenRedis { .. })), "{refusal:?}");
     config.redis = config.redis.map(|redis| redis.password("open-sesame"));
     assert!(!format!("{config:?}").contains("sesame"));
-    let node = fixture.alone(config);
+    let node = fixture.alone(config).await;
     let mut client = Client::of(&node);
     client.ask("GET k", "-NOAUTH Authentication required.\r\n");
     client.ask("AUTH wrong", "-WRONGPASS invalid username-password pair or user is disabled.\r\n");
@@ -144,5 +143,5 @@ pub(super) fn passwords(fixture: &Fixture<'_>) {
     browser.send("POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET k other\r\n");
     assert_eq!(browser.rest(), "");
     client.ask("GET k", "$1\r\nv\r\n");
-    node.end();
+    node.end().await;
 }

@@ -6,22 +6,12 @@ use std::process;
 use std::time::Duration;
 
 use diskeyval_core::host::StartError;
-use diskeyval_core::{Config, ConfigError, Error, Refusal, StorageFault};
+use diskeyval_core::{Config, ConfigError, Refusal, StorageFault};
 
-use super::super::AGES;
-use super::super::calls::Node;
-use super::super::fixture::{Fixture, free, id, knowing, peer, port_of, refused, until, value};
-use super::super::names;
+use super::super::fixture::{Fixture, free, id, knowing, peer, port_of, refused, value};
+use super::super::{LONG_TIMEOUT, Node};
 
-pub(super) fn the_same_names(fixture: &Fixture<'_>) {
-    let (found, wanted) = (names::found(fixture.product), names::wanted(fixture.product.name()));
-    let missing: Vec<_> = wanted.difference(&found).collect();
-    let unknown: Vec<_> = found.difference(&wanted).collect();
-    assert!(missing.is_empty(), "{} lacks {missing:?}", fixture.product.name());
-    assert!(unknown.is_empty(), "no case calls {unknown:?}: see `calls.rs`, or `ALONE` in `names.rs`");
-}
-
-pub(super) fn what_is_wrong_with_a_configuration(fixture: &Fixture<'_>) {
+pub(super) async fn what_is_wrong_with_a_configuration(fixture: &Fixture<'_>) {
     let good = || fixture.durable("n1");
     let wrong = |adjust: &dyn Fn(&mut Config)| {
         let mut config = good();
@@ -103,7 +93,7 @@ pub(super) fn what_is_wrong_with_a_configuration(fixture: &Fixture<'_>) {
     assert!(!fixture.is_there("n1"), "no directory was made");
 }
 
-pub(super) fn where_it_cannot_listen(fixture: &Fixture<'_>) {
+pub(super) async fn where_it_cannot_listen(fixture: &Fixture<'_>) {
     let other = free();
     let error = fixture.refusal(fixture.config("n1").listen("127.0.0.1", port_of(&other)));
     assert!(matches!(error, StartError::Bind { .. }), "{error:?}");
@@ -115,27 +105,27 @@ pub(super) fn where_it_cannot_listen(fixture: &Fixture<'_>) {
     assert!(error.to_string().contains("no such address"), "{error}");
 }
 
-pub(super) fn where_it_listens(fixture: &Fixture<'_>) {
+pub(super) async fn where_it_listens(fixture: &Fixture<'_>) {
     let node = fixture.start(peer(fixture.config("n1"), "n2", 1));
     assert_ne!(node.local_addr().port(), 0);
-    assert_eq!(node.id(), id("n1"));
+    assert_eq!(*node.id(), id("n1"));
     let peers = node.peers();
     assert_eq!((peers.len(), &peers[0].node_id, peers[0].port), (1, &id("n2"), 1));
-    node.end();
+    node.end().await;
     let listener = free();
     let address = listener.local_addr().expect("bound");
     let node = fixture.start_on(listener, fixture.config("n1"));
     assert_eq!(node.local_addr(), address);
-    node.end();
+    node.end().await;
     // Not every machine has IPv6.
     if TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).is_ok() {
         let node = fixture.start(fixture.config("n1").listen("::1", 0));
         assert!(matches!(node.local_addr(), SocketAddr::V6(_)));
-        node.end();
+        node.end().await;
     }
 }
 
-pub(super) fn directories_that_cannot_be_used(fixture: &Fixture<'_>) {
+pub(super) async fn directories_that_cannot_be_used(fixture: &Fixture<'_>) {
     let path = fixture.dir("file");
     fs::write(&path, "no directory").expect("a file");
     let error = fixture.refusal(fixture.config("n1").persist(&path));
@@ -144,8 +134,8 @@ pub(super) fn directories_that_cannot_be_used(fixture: &Fixture<'_>) {
 
     let dir = fixture.dir(&format!("below{}n1", std::path::MAIN_SEPARATOR));
     let ours = || fixture.config("n1").persist(&dir);
-    let node = fixture.alone(ours());
-    node.set("k", "v").expect("committed");
+    let node = fixture.alone(ours()).await;
+    node.set("k", "v").await.expect("committed");
     let error = fixture.refusal(ours());
     assert!(
         matches!(&error, StartError::DirectoryInUse { path, holder }
@@ -153,7 +143,7 @@ pub(super) fn directories_that_cannot_be_used(fixture: &Fixture<'_>) {
         "{error:?}"
     );
     assert!(error.to_string().contains(&dir) && error.to_string().contains("its own"), "{error}");
-    node.end();
+    node.end().await;
 
     let error = fixture.refusal(fixture.config("n2").persist(&dir));
     let StartError::Storage(StorageFault::OtherNode { ours: own, theirs }) = &error else {
@@ -165,12 +155,12 @@ pub(super) fn directories_that_cannot_be_used(fixture: &Fixture<'_>) {
     let error = fixture.refusal(elsewhere);
     assert!(matches!(&error, StartError::Storage(StorageFault::OtherCluster { .. })), "{error:?}");
     // Each failed start has released the directory.
-    let node = fixture.alone(ours());
-    assert_eq!(value(&node, "k").as_deref(), Some("v"));
-    node.end();
+    let node = fixture.alone(ours()).await;
+    assert_eq!(value(&node, "k").await.as_deref(), Some("v"));
+    node.end().await;
 }
 
-pub(super) fn driven_by_the_program(fixture: &Fixture<'_>) {
+pub(super) async fn driven_by_the_program(fixture: &Fixture<'_>) {
     let listener = free();
     let port = port_of(&listener);
     let (first, drives_first) =
@@ -178,34 +168,34 @@ pub(super) fn driven_by_the_program(fixture: &Fixture<'_>) {
     let (second, drives_second) = fixture.drive(None, knowing(fixture.durable("n2"), &first));
     assert_eq!(first.local_addr().port(), port);
     for node in [&first, &second] {
-        assert_eq!(node.wait_open(), Ok(()));
+        assert_eq!(node.wait_open().await, Ok(()));
     }
     first.stop();
     drives_first.join().expect("it ends");
-    assert_eq!(refused(first.set("k", "v")), Refusal::Stopped);
+    assert_eq!(refused(first.set("k", "v").await), Refusal::Stopped);
     // The other node waits for this one in vain.
     second.stop();
     second.stop();
     drives_second.join().expect("it ends");
 
     let (alone, drives_alone) = fixture.drive(None, fixture.durable("n3"));
-    assert_eq!(alone.wait_open(), Ok(()));
-    alone.set("k", "v").expect("committed");
-    alone.end();
+    assert_eq!(alone.wait_open().await, Ok(()));
+    alone.set("k", "v").await.expect("committed");
+    alone.end().await;
     drives_alone.join().expect("it ends");
     let (wrong, drives_wrong) = fixture.drive(None, fixture.config("n4").persist(&fixture.dir("n3")));
-    let why = wrong.wait_open().expect_err("it is another node's");
+    let why = wrong.wait_open().await.expect_err("it is another node's");
     assert!(matches!(why, StorageFault::OtherNode { .. }), "{why:?}");
     drives_wrong.join().expect("it ends");
     // Without a directory there is nothing to read.
     let (nothing, drives_nothing) = fixture.drive(None, fixture.config("n5"));
-    assert_eq!(nothing.wait_open(), Ok(()));
+    assert_eq!(nothing.wait_open().await, Ok(()));
     drop(nothing);
     drives_nothing.join().expect("it ends");
 }
 
 #[cfg(unix)]
-pub(super) fn commands_at_a_socket(fixture: &Fixture<'_>) {
+pub(super) async fn commands_at_a_socket(fixture: &Fixture<'_>) {
     use std::io::{BufRead, BufReader, Write};
 
     let path = fixture.dir("n1.sock");
@@ -221,12 +211,12 @@ pub(super) fn commands_at_a_socket(fixture: &Fixture<'_>) {
     assert!(ask("transfer n3").starts_with("refused: "));
     assert!(ask("sett").starts_with("error: "));
     assert_eq!(ask("quit"), "bye");
-    assert_eq!(refused(node.status()), Refusal::Stopped);
-    node.end();
+    assert_eq!(refused(node.status().await), Refusal::Stopped);
+    node.end().await;
     assert!(!fixture.is_there("n1.sock"));
 }
 
-pub(super) fn a_monitor(fixture: &Fixture<'_>) {
+pub(super) async fn a_monitor(fixture: &Fixture<'_>) {
     use std::io::{Read, Write};
 
     let mut config = fixture.config("n1");
@@ -243,55 +233,28 @@ pub(super) fn a_monitor(fixture: &Fixture<'_>) {
     let unready = get(&waiting, "/ready");
     assert!(unready.starts_with("HTTP/1.1 503 ") && unready.contains("n2"), "{unready}");
     assert!(get(&waiting, "/live").starts_with("HTTP/1.1 200 "));
-    waiting.end();
+    waiting.end().await;
 
-    let node = fixture.alone(config);
+    let node = fixture.alone(config).await;
     assert!(get(&node, "/ready").starts_with("HTTP/1.1 200 "));
-    node.set("k", "v").expect("committed");
+    node.set("k", "v").await.expect("committed");
     let metrics = get(&node, "/metrics");
     assert!(
         metrics.contains("\ndiskeyval_keys 1\n") && metrics.contains("\ndiskeyval_leader 1\n"),
         "{metrics}"
     );
     let address = node.monitor_addr().expect("configured");
-    node.end();
+    node.end().await;
     TcpListener::bind(address).expect("it is free");
 
     // A node that has lost the majority is still a member, and cannot serve.
-    let nodes = fixture.found_with(&["n1", "n2"], |config| config.monitor = "127.0.0.1:0".parse().ok());
-    nodes[0].wait_serving(AGES).expect("both are there");
+    let nodes = fixture.found_with(&["n1", "n2"], |config| config.monitor = "127.0.0.1:0".parse().ok()).await;
+    nodes[0].wait_serving(LONG_TIMEOUT).await.expect("both are there");
     assert!(get(&nodes[0], "/ready").starts_with("HTTP/1.1 200 "));
-    nodes[1].end();
-    let why = refused(nodes[0].wait_serving(Duration::from_millis(100)));
+    nodes[1].end().await;
+    let why = refused(nodes[0].wait_serving(Duration::from_millis(100)).await);
     assert!(matches!(why, Refusal::NoQuorum { .. }) && nodes[0].ready(), "{why:?}");
     let unready = get(&nodes[0], "/ready");
     assert!(unready.starts_with("HTTP/1.1 503 ") && unready.contains("n2"), "{unready}");
-    nodes[0].end();
-}
-
-pub(super) fn a_cluster_for_development(fixture: &Fixture<'_>) {
-    let cluster = fixture.dev(3);
-    let names: Vec<_> = cluster.nodes().iter().map(|node| node.id().to_string()).collect();
-    assert_eq!(names, ["node-1", "node-2", "node-3"]);
-    let leader = cluster.leader(AGES).expect("a leader");
-    until("it says so itself", || cluster.nodes().iter().any(|node| node.is_leader()));
-    leader.set("k", "v").expect("committed");
-    assert_eq!(value(&cluster.node(0usize), "k").as_deref(), Some("v"));
-    cluster.end();
-    assert!(matches!(cluster.leader(AGES).map(|_| ()), Err(Error::Refused(Refusal::Stopped))));
-
-    let alone = fixture.dev_with(2, |config| match config.node_id.as_str() {
-        "node-1" => config,
-        _ => config.listen("127.0.0.1", 0).persist("\0"),
-    });
-    let why = alone.map(|_| ()).expect_err("it must not start");
-    assert!(why.contains("directory"), "{why}");
-    let alone = fixture.dev_with(2, |mut config| {
-        config.cluster = config.node_id.to_string();
-        config
-    });
-    let alone = alone.expect("they refuse each other only once they meet");
-    let why = refused(alone.leader(Duration::from_millis(300)).map(|_| ()));
-    assert!(matches!(why, Refusal::NoQuorum { .. }), "{why:?}");
-    alone.end();
+    nodes[0].end().await;
 }

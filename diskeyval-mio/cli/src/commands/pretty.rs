@@ -1,0 +1,364 @@
+//! Answers for people. They are made of the JSON that a pipe gets.
+
+use std::cmp::Reverse;
+
+use diskeyval_host::command::{Call, text};
+use diskeyval_proto::internal::SmallSort;
+use serde_json::Value;
+
+use crate::table::{age, count, size, table};
+
+/// Returns `None` if the answer is best shown as it is.
+pub(super) fn render(call: &Call, answer: &[u8]) -> Option<String> {
+    let json: Value = serde_json::from_slice(answer).ok()?;
+    let fields = || json.as_object().into_iter().flatten().map(|(name, value)| [name.clone(), cell(value)]);
+    let or =
+        |is_empty: bool, instead: &str, table: String| if is_empty { format!("{instead}\n") } else { table };
+    let is_empty = items(&json).is_empty();
+    Some(match call.given.row.name() {
+        "status" => status(&json),
+        "members" => or(is_empty, "no member is known", members(&json, &Value::Null)),
+        "scan" | "range" => scan(&json),
+        "state" => or(fields().count() == 0, "no keys", table(["KEY", "VALUE"], fields())),
+        "metrics" => table(["METRIC", "COUNT"], fields()),
+        "locks" => or(is_empty, "no lock is held", locks(&json)),
+        "slow" => {
+            let row = |one: &Value| {
+                [
+                    cell(&one["kind"]),
+                    millis(&one["micros"]),
+                    age(number(&one["secondsAgo"])),
+                    cell(&one["caller"]),
+                    cell(&one["command"]),
+                    cell(&one["key"]),
+                ]
+            };
+            or(
+                is_empty,
+                "no request in ten minutes",
+                table(["KIND", "TOOK", "AGE", "CALLER", "COMMAND", "KEY"], items(&json).iter().map(row)),
+            )
+        }
+        "largest" => {
+            let row = |one: &Value| [size(number(&one["bytes"])), cell(&one["key"])];
+            or(is_empty, "no keys", table(["SIZE", "KEY"], items(&json).iter().map(row)))
+        }
+        "usage" => or(json["keys"] == 0, "no keys", usage(&json)),
+        "clients" => or(is_empty, "nobody has used this node since its start", clients(&json)),
+        "history" => history(&json),
+        "undo" => undo(&json),
+        _ => return None,
+    })
+}
+
+fn usage(usage: &Value) -> String {
+    let (segments, all) = (items(&usage["segments"]), number(&usage["bytes"]));
+    let row = |prefix: String, [keys, bytes]: [u64; 2]| {
+        [prefix, keys.to_string(), size(bytes), format!("{} %", bytes * 100 / all.max(1))]
+    };
+    let rows = segments
+        .iter()
+        .map(|one| row(cell(&one["prefix"]), ["keys", "bytes"].map(|name| number(&one[name]))));
+    let rest = ["keys", "bytes"]
+        .map(|name| number(&usage[name]).saturating_sub(segments.iter().map(|one| number(&one[name])).sum()));
+    table(
+        ["PREFIX", "KEYS", "SIZE", "SHARE"],
+        rows.chain((rest[0] > 0).then(|| row("(others)".into(), rest))),
+    )
+}
+
+/// Shows those first that block others, and then those that move the most bytes.
+fn clients(callers: &Value) -> String {
+    let mut callers: Vec<&Value> = items(callers).iter().collect();
+    callers.small_sort_by_key(|one| {
+        Reverse((number(&one["blockingMicros"]), number(&one["bytes"]) + number(&one["readBytes"])))
+    });
+    let row = |one: &Value| {
+        let [kind, name, host, reads, writes, refusals, key] =
+            ["kind", "name", "host", "reads", "writes", "refusals", "lastKey"].map(|name| cell(&one[name]));
+        let blocking = (number(&one["blockingMicros"]) > 0)
+            .then(|| format!("{} by {}", millis(&one["blockingMicros"]), cell(&one["command"])));
+        let [read, written] =
+            ["readBytes", "bytes"].map(|name| one[name].as_u64().map(size).unwrap_or_default());
+        let name = if host.is_empty() { name } else { format!("{name} on {host}") };
+        [kind, name, blocking.unwrap_or_default(), reads, read, writes, written, refusals, key]
+    };
+    table(
+        ["KIND", "CALLER", "BLOCKED OTHERS", "READS", "SIZE", "WRITES", "SIZE", "REFUSED", "LAST KEY"],
+        callers.into_iter().map(row),
+    )
+}
+
+fn millis(micros: &Value) -> String {
+    format!("{:.1} ms", micros.as_f64().unwrap_or_default() / 1000.0)
+}
+
+fn history(history: &Value) -> String {
+    let values = items(&history["values"]);
+    let row = |one: &Value| {
+        [
+            cell(&one["revision"]),
+            one["ageSeconds"].as_u64().map_or("?".into(), age),
+            cell(&one["event"]),
+            cell(&one["value"]),
+        ]
+    };
+    let rows = if values.is_empty() {
+        "no value\n".into()
+    } else {
+        table(["REVISION", "AGE", "EVENT", "VALUE"], values.iter().map(row))
+    };
+    format!("{rows}The history of this node reaches back to revision {}.\n", history["reachesBackTo"])
+}
+
+fn undo(undone: &Value) -> String {
+    let would = if undone["dryRun"] == true { "would be " } else { "" };
+    let earlier = format!(
+        "left deleted, by earlier batches (with the revision {}, they come back)",
+        undone["earlierRevision"]
+    );
+    let kinds = [
+        ("restored", "restored, without a TTL", 3),
+        ("restoredWithTtl", "restored, with what is left of the TTL", 3),
+        ("deleted", "deleted, being newer", 3),
+        ("writtenSince", "left alone, being written since", 100),
+        ("expired", "left out, since the TTL is over", 3),
+        ("leased", "left alone, being a lock or part of a lease", 3),
+        // Only a node of 0.1.7 has this list.
+        ("createdSince", "left deleted, being created after that revision (with UNTIL, they come back)", 100),
+        ("deletedBefore", &earlier, 100),
+    ];
+    let lines =
+        kinds.into_iter().filter(|(name, ..)| !items(&undone[name]).is_empty()).map(|(name, what, most)| {
+            let keys = items(&undone[name]);
+            let more = (keys.len() > most).then(|| format!("and {} more", keys.len() - most));
+            let listed: Vec<String> = keys.iter().take(most).map(cell).chain(more).collect();
+            format!(
+                "{} {would}{what}: {}\n",
+                count(keys.len() as u64, "key", "keys"),
+                text::one_line(&listed.join(", "))
+            )
+        });
+    let source = "The history is too short, so only the safety copies at this node count. Other deletions since that revision are not undone.\n";
+    Some(lines.collect::<String>()).filter(|lines| !lines.is_empty()).unwrap_or("nothing to undo\n".into())
+        + if undone["fromCopy"] == true { source } else { "" }
+}
+
+fn status(status: &Value) -> String {
+    let verdict = &status["health"];
+    let quotas = items(&status["members"]).iter().filter_map(|member| member["quotaBytes"].as_u64());
+    let used = match (status["stateBytes"].as_u64(), quotas.min()) {
+        (Some(used), Some(quota)) => format!(" in {} of {}", size(used), size(quota)),
+        _ => String::new(),
+    };
+    let level = status.get("level").map(|level| format!(", level {level}")).unwrap_or_default();
+    let incomplete = if status["keysIncomplete"] == true { " (incomplete: still loading)" } else { "" };
+    let keys = count(number(&status["keys"]), "key", "keys") + incomplete;
+    let facts = format!(
+        "As {} sees it: {keys}{used}, revision {}{level}.{}{}",
+        cell(&status["nodeId"]),
+        status["lastApplied"],
+        memory(status).unwrap_or_default(),
+        round_trips(status).unwrap_or_default()
+    );
+    let notes: String =
+        std::iter::once(facts).chain(secrets(status)).map(|line| text::one_line(&line) + "\n").collect();
+    format!("{}\n\n{}\n{notes}", text::one_line(&cell(verdict)), members(&status["members"], status))
+}
+
+/// Says whether a step of a rotation has reached every replica.
+fn secrets(status: &Value) -> Option<String> {
+    let replicas = replicas(&status["members"], status);
+    let lists: Vec<&[Value]> = replicas.iter().map(|one| items(&one["secrets"])).collect();
+    let first = lists.iter().find(|list| !list.is_empty())?;
+    Some(match (lists.iter().filter(|list| list.is_empty()).count(), first) {
+        _ if lists.iter().any(|list| !list.is_empty() && list != first) => {
+            "Secrets: they differ between the replicas.".into()
+        }
+        (0, [only]) => format!("Secrets: every replica trusts only {}.", cell(only)),
+        (0, [used, ..]) => {
+            format!("Secrets: every replica trusts the same {}, and uses {}.", first.len(), cell(used))
+        }
+        (unknown, _) => format!("Secrets: unknown at {}.", count(unknown as u64, "replica", "replicas")),
+    })
+}
+
+/// Returns the leader, the voters, the learners, and then all others.
+fn replicas<'v>(members: &'v Value, status: &'v Value) -> Vec<&'v Value> {
+    let members = items(members).iter().filter(|one| !is_listed_observer(one, status));
+    let mut all: Vec<&Value> = members.chain(items(&status["observers"])).collect();
+    all.small_sort_by_key(|one| {
+        // So `web-9` comes before `web-10`.
+        let host = one["hostName"].as_str().map(|host| (host.len(), host));
+        (one["nodeId"] != status["leader"], one["part"] == "stranger", one["part"] == "learner", host)
+    });
+    all
+}
+
+fn is_listed_observer(replica: &Value, status: &Value) -> bool {
+    items(&status["observers"]).iter().any(|one| one["nodeId"] == replica["nodeId"])
+}
+
+fn memory(status: &Value) -> Option<String> {
+    let of = |field: &str| status["memory"][field].as_u64().map(size);
+    let (resident, model) = (of("residentBytes")?, size(number(&status["modelBytes"])));
+    let cgroup = of("cgroupBytes").map(|used| format!(", cgroup {used}")).unwrap_or_default();
+    Some(format!(" Memory: {resident} (model {model}{cgroup})."))
+}
+
+fn round_trips(status: &Value) -> Option<String> {
+    let describe = |member: &Value| {
+        let tenths = member["roundTripUs"].as_u64()?.div_ceil(100);
+        Some(format!("{} {}.{} ms", cell(&member["nodeId"]), tenths / 10, tenths % 10))
+    };
+    let times: Vec<String> = replicas(&status["members"], status).into_iter().filter_map(describe).collect();
+    (!times.is_empty()).then(|| format!(" Round trips: {}.", times.join(", ")))
+}
+
+fn members(members: &Value, status: &Value) -> String {
+    let replicas = replicas(members, status);
+    let is_rotating = replicas.iter().any(|one| items(&one["secrets"]).len() > 1);
+    let row = |member: &Value| {
+        let role = match member["part"].as_str() {
+            _ if member["nodeId"] == status["leader"] => "leader",
+            Some("coming") => "new voter",
+            Some("going") => "leaving voter",
+            Some("stranger")
+                if member["nodeId"] == status["nodeId"] && status["standing"]["is"] == "observer" =>
+            {
+                "observer"
+            }
+            Some("stranger") if is_listed_observer(member, status) => "observer",
+            Some("stranger") => "no member",
+            other => other.unwrap_or_default(),
+        };
+        let of_leader = || Some(status["commitIndex"].as_u64()?.saturating_sub(member["matched"].as_u64()?));
+        let lag = member["lag"].as_u64().or_else(of_leader).map_or("?".to_owned(), |lag| lag.to_string());
+        let version = member.get("version").map_or("?".to_owned(), cell);
+        [
+            cell(&member["nodeId"]),
+            cell(&member["hostName"]),
+            cell(&member["zone"]),
+            role.to_owned(),
+            version,
+            lag,
+            cell(&member["address"]),
+            items(&member["secrets"]).iter().filter(|_| is_rotating).map(cell).collect::<Vec<_>>().join(","),
+            trouble(member, status),
+        ]
+    };
+    table(
+        ["NODE", "HOST", "ZONE", "ROLE", "VERSION", "LAG", "ADDRESS", "SECRETS", "TROUBLE"],
+        replicas.into_iter().map(row),
+    )
+}
+
+fn trouble(member: &Value, status: &Value) -> String {
+    // An observer connects to one member, and knows nothing of the others. Other nodes give a reason for each missing link.
+    let is_unknown = member["linked"] == false && member["trouble"].is_null();
+    let troubles = [
+        (member["linked"] == false && !is_unknown).then(|| "not connected".to_owned()),
+        member["trouble"].as_str().map(str::to_owned),
+        (member["diskFull"] == true).then(|| "disk full, or too many open files".to_owned()),
+        member["snapshotBytes"].as_u64().map(|bytes| format!("has {} of a snapshot", size(bytes))),
+        status["trouble"].as_str().filter(|_| member["nodeId"] == status["nodeId"]).map(str::to_owned),
+    ];
+    let troubles: Vec<String> = troubles.into_iter().flatten().collect();
+    let is_other_observer = member["nodeId"] != status["nodeId"] && is_listed_observer(member, status);
+    match (troubles.is_empty(), is_unknown || is_other_observer) {
+        (true, true) => "?".to_owned(),
+        (true, false) => "none".to_owned(),
+        (false, _) => troubles.join("; "),
+    }
+}
+
+fn locks(locks: &Value) -> String {
+    let rows = items(locks).iter().flat_map(|lock| {
+        let waiters = items(&lock["waiters"]).iter().map(|waiter| ("waits", waiter));
+        std::iter::once(("holds", &lock["holder"])).chain(waiters).map(|(state, process)| {
+            // Only a holder has the time since its turn came.
+            let [seconds, is_more] = if process["heldSeconds"].is_null() {
+                ["ageSeconds", "isOlder"]
+            } else {
+                ["heldSeconds", "isHeldLonger"]
+            };
+            let over = if process[is_more] == true { "over " } else { "" };
+            let age = process[seconds].as_u64().map(|seconds| format!("{over}{}", age(seconds)));
+            [
+                cell(&lock["lock"]),
+                state.to_owned(),
+                cell(&process["name"]),
+                cell(&process["host"]),
+                cell(&process["token"]),
+                age.unwrap_or_default(),
+            ]
+        })
+    });
+    table(["LOCK", "STATE", "PROCESS", "HOST", "TOKEN", "FOR"], rows)
+}
+
+fn scan(page: &Value) -> String {
+    let pairs = items(&page["pairs"]);
+    let rows = pairs.iter().map(|pair| ["key", "revision", "value"].map(|name| cell(&pair[name])));
+    let more = if page["more"] == true { "There are more: `keys` and `export` list all.\n" } else { "" };
+    if pairs.is_empty() && more.is_empty() {
+        "no keys\n".to_owned()
+    } else {
+        table(["KEY", "REVISION", "VALUE"], rows) + more
+    }
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn number(value: &Value) -> u64 {
+    value.as_u64().unwrap_or_default()
+}
+
+fn cell(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Null => String::new(),
+        other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn status_call() -> Call {
+        Call::of("status", &[]).expect("a command")
+    }
+
+    #[test]
+    fn a_status_is_a_table_and_a_refusal_stays_as_it_is() {
+        let answer = br#"{"nodeId":"n1","leader":"n1","commitIndex":9,"lastApplied":9,"keys":1,"health":"a leader","members":[
+            {"nodeId":"n1","part":"voter","address":"a:1","linked":true,"trouble":null,"matched":9},
+            {"nodeId":"n2","part":"learner","address":"b:1","linked":false,"trouble":"no answer","matched":4,"roundTripUs":70250}]}"#;
+        let expected = "a leader\n\n\
+            NODE  ROLE     VERSION  LAG  ADDRESS  TROUBLE\n\
+            n1    leader   ?        0    a:1      none\n\
+            n2    learner  ?        5    b:1      not connected; no answer\n\n\
+            As n1 sees it: 1 key, revision 9. Round trips: n2 70.3 ms.\n";
+        assert_eq!(render(&status_call(), answer).as_deref(), Some(expected));
+        assert_eq!(render(&status_call(), b"refused: the node stops\n"), None);
+    }
+
+    #[test]
+    fn an_observer_does_not_call_members_disconnected() {
+        let answer = br#"{"nodeId":"n9","standing":{"is":"observer"},"leader":"n1","lastApplied":9,"keys":1,"health":"degraded: why",
+            "problems":[{"kind":"discovery","text":"why"}],"discovery":{"obstacles":["why"]},"members":[
+            {"nodeId":"n1","part":"voter","address":"a:1","linked":false,"trouble":null},
+            {"nodeId":"n2","part":"voter","address":"b:1","linked":true,"trouble":null},
+            {"nodeId":"n9","part":"stranger","address":"c:1","linked":true,"trouble":null}]}"#;
+        let expected = "degraded: why\n\n\
+            NODE  ROLE      VERSION  LAG  ADDRESS  TROUBLE\n\
+            n1    leader    ?        ?    a:1      ?\n\
+            n2    voter     ?        ?    b:1      none\n\
+            n9    observer  ?        ?    c:1      none\n\n\
+            As n9 sees it: 1 key, revision 9.\n";
+        assert_eq!(render(&status_call(), answer).as_deref(), Some(expected));
+    }
+}

@@ -1,0 +1,136 @@
+#![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
+
+#[doc(hidden)]
+pub mod args;
+mod backup;
+#[doc(hidden)]
+pub mod bench;
+mod certs;
+mod client;
+mod commands;
+mod config;
+mod ctl;
+#[doc(hidden)]
+pub mod demo;
+mod dev;
+#[doc(hidden)]
+pub mod exit;
+mod lines;
+#[cfg(unix)]
+mod locked;
+mod log;
+mod node;
+mod notices;
+mod paths;
+mod progress;
+mod prompt;
+mod recover;
+mod replay;
+mod secret;
+mod session;
+mod table;
+mod terminal;
+mod timeline;
+mod wal;
+
+use std::process::ExitCode;
+
+use diskeyval_host::options::variables::Variables;
+use diskeyval_mio::raise_file_limit;
+use mimalloc::MiMalloc;
+
+use args::{Args, BackupCommand, LogLevel, Operation, Subcommand};
+use exit::Failure;
+
+/// That of glibc keeps the memory of deleted keys for ever, and is slower under load.
+#[global_allocator]
+static ALLOCATOR: MiMalloc = MiMalloc;
+
+/// Runs the command with the arguments of this process.
+#[doc(hidden)]
+pub fn main() -> ExitCode {
+    main_with(run)
+}
+
+/// Reads the arguments of this process, passes them to `run`, and returns the exit code.
+#[doc(hidden)]
+pub fn main_with<A: clap::Parser>(run: fn(A) -> Result<(), Failure>) -> ExitCode {
+    #[cfg(unix)]
+    if let Err(failure) = locked::launch_if_asked() {
+        return failure.report();
+    }
+    let done = args::read().and_then(run);
+    let code = done.map_or_else(|failure| failure.report(), |()| ExitCode::SUCCESS);
+    notices::flush();
+    code
+}
+
+fn run(Args { output, command }: Args) -> Result<(), Failure> {
+    output.start(match &command {
+        Subcommand::Operation(operation) => operation.log_level(),
+        // It starts and ends clusters all the time, which is worth no word.
+        Subcommand::Bench(_) => LogLevel::Error,
+        Subcommand::Demo(_) | Subcommand::DemoNode => LogLevel::Warn,
+    });
+    if !matches!(command, Subcommand::Operation(_)) {
+        raise_file_limit();
+    }
+    match command {
+        Subcommand::Operation(operation) => operate(operation),
+        Subcommand::Bench(bench) => bench::run(&bench),
+        Subcommand::Demo(demo) => demo::run(&demo, &mut demo::Standard),
+        Subcommand::DemoNode => demo::worker::run::<demo::Standard>(),
+    }
+}
+
+/// Runs a subcommand for operators.
+#[doc(hidden)]
+pub fn operate(command: Operation) -> Result<(), Failure> {
+    // A message in the middle of a backup, an export or a secret would spoil that file.
+    if terminal::is_stderr_in_stdout() && prints_a_file(&command) {
+        log::silence_all_but_errors();
+    }
+    if let Operation::Node(_) | Operation::Dev(_) = command {
+        notices::start_queue().map_err(|error| Failure::failed(format!("cannot start a thread: {error}")))?;
+    }
+    if let Operation::Node(_)
+    | Operation::Ctl(_)
+    | Operation::Client(_)
+    | Operation::Restore(_)
+    | Operation::Recover(_) = command
+    {
+        config::environment().iter().flat_map(Variables::warnings).for_each(|warning| log::warning(&warning));
+    }
+    match command {
+        // These need few files, and a command that they run with a lock would inherit the limit.
+        Operation::Client(_) | Operation::Ctl(_) => {}
+        _ => _ = raise_file_limit(),
+    }
+    match command {
+        Operation::Backup(command) => backup::run(&command),
+        Operation::Certs(certs) => certs::run(&certs),
+        Operation::Client(client) => client::run(&client),
+        Operation::Ctl(ctl) => ctl::run(&ctl),
+        Operation::Completion { shell } => args::print_completion(shell),
+        Operation::Dev(dev) => dev::run(&dev),
+        Operation::Node(node) => node::run(&node),
+        Operation::Recover(recover) => recover::run(&recover),
+        Operation::Replay(replay) => replay::run(&replay),
+        Operation::Restore(restore) => backup::restore(restore),
+        Operation::Secret(secret) => secret::run(&secret),
+        Operation::Timeline(timeline) => timeline::run(&timeline),
+        Operation::Wal(command) => wal::run(&command),
+    }
+}
+
+/// Returns `true` if stdout gets a file that a program will read as a whole.
+fn prints_a_file(command: &Operation) -> bool {
+    match command {
+        Operation::Ctl(ctl) => commands::prints_a_file(&ctl.command),
+        Operation::Client(client) => commands::prints_a_file(&client.command),
+        Operation::Backup(BackupCommand::Export { to, .. }) => commands::is_stdout(to),
+        Operation::Secret(secret) => secret.file().is_none(),
+        _ => false,
+    }
+}

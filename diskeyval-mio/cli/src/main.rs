@@ -1,0 +1,5 @@
+//! The command `diskeyval`.
+
+fn main() -> std::process::ExitCode {
+    diskeyval::main()
+}
