@@ -245,6 +245,21 @@ fn an_observer_of_each_release_works_with_members_of_the_other() {
 }
 
 #[test]
+fn a_new_ctl_compares_binary_values_at_an_old_node() {
+    let cluster = Cluster::new();
+    let mut old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));
+    old[0].set("k1", "bad");
+    let file = cluster.dir.file("export");
+    std::fs::write(&file, "{\"key\":\"k1\",\"valueHex\":\"ff00\"}\n").expect("a file");
+    for written in [" 1\n", " 0\n"] {
+        let done =
+            cluster.ctl(NEW, 0).args(["import", "--between", "0", "1000", &file]).output().expect("it runs");
+        assert!(text(&done.stdout).ends_with(written), "{done:?}");
+    }
+    assert_eq!(old[0].ask("get k1"), r"value \xff\x00");
+}
+
+#[test]
 fn old_nodes_serve_a_new_client_with_a_prefix() {
     let cluster = Cluster::new();
     let _old = [0, 1, 2].map(|which| cluster.start(Path::new(&cluster.old), which));

@@ -41,7 +41,7 @@ pub fn answer(node: &dyn Operate, command: Command, is_caller_waiting: Awaited<'
         Command::Expire { key, expiry } => expiry::expire(node, key, expiry),
         Command::Ttl { key } => expiry::ttl(node, &key),
         Command::Lock { .. } => Ok(error_reply(locks::LOCK_NEEDS_COMMAND)),
-        Command::Scan { range, limit } => ranges::scan(node, range, limit),
+        Command::Scan { range, limit, is_hex } => ranges::scan(node, range, limit, is_hex),
         Command::Count { range } => ranges::count(node, &range),
         Command::Changes { range, after, within } => {
             return ranges::changes(node, range, after, within, is_caller_waiting).unwrap_or_else(failed);

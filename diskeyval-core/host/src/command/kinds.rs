@@ -34,6 +34,8 @@ pub enum Command {
     Scan {
         range: KeyRange,
         limit: Option<usize>,
+        /// Values are shown as hexadecimal digits.
+        is_hex: bool,
     },
     Count {
         range: KeyRange,
@@ -143,7 +145,7 @@ pub(super) fn expire(given: &Arguments) -> Result<Command, String> {
 pub(super) fn range(given: &Arguments) -> Result<Command, String> {
     match KeyRange::between(given.bytes(0), given.bytes(1)) {
         range if range.is_reversed() => Err("the range ends before it starts: exchange FROM and TO".into()),
-        range => Ok(Command::Scan { range, limit: given.number(2) }),
+        range => Ok(Command::Scan { range, limit: given.number(2), is_hex: given.has("--hex") }),
     }
 }
 

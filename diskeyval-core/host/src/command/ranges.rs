@@ -13,11 +13,25 @@ use crate::disk::backup::{BackupError, save_chunks};
 #[derive(Serialize)]
 struct Pair {
     key: String,
-    value: Option<String>,
+    #[serde(flatten)]
+    value: Shown,
     revision: u64,
 }
 
-pub(super) fn scan(node: &dyn Operate, range: KeyRange, limit: Option<usize>) -> Result<String, Error> {
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+enum Shown {
+    /// `None` after a deletion.
+    Value(Option<String>),
+    ValueHex(String),
+}
+
+pub(super) fn scan(
+    node: &dyn Operate,
+    range: KeyRange,
+    limit: Option<usize>,
+    is_hex: bool,
+) -> Result<String, Error> {
     #[derive(Serialize)]
     struct Page {
         revision: u64,
@@ -30,7 +44,10 @@ pub(super) fn scan(node: &dyn Operate, range: KeyRange, limit: Option<usize>) ->
     let page = node.scan(scan)?;
     let pairs = page.pairs.iter().map(|(key, found)| Pair {
         key: text::name(key).into_owned(),
-        value: Some(text::name(&found.value).into_owned()),
+        value: match is_hex {
+            true => Shown::ValueHex(hex::encode(&found.value)),
+            false => Shown::Value(Some(text::name(&found.value).into_owned())),
+        },
         revision: found.revision,
     });
     Ok(json(&Page { revision: page.revision, pairs: pairs.collect(), more: page.next.is_some() }))
@@ -83,7 +100,7 @@ pub fn update_line(update: &Update) -> String {
 }
 
 fn pair(update: &Update) -> Pair {
-    let value = update.value.as_ref().map(|value| text::name(value).into_owned());
+    let value = Shown::Value(update.value.as_ref().map(|value| text::name(value).into_owned()));
     Pair { key: text::name(&update.key).into_owned(), value, revision: update.revision }
 }
 

@@ -20,6 +20,8 @@ const fn row(
     Row { form, does, answers, notes: "", has_bare_keys: false, group, access, action }
 }
 
+const HEX: &str = "--hex prints each value as `valueHex`, which is quicker for binary values";
+
 #[rustfmt::skip]
 pub(super) static TABLE: &[Row] = &[
     row("health", Node, AnyReads, "whether the node serves, and all is well", "healthy: | degraded: | unhealthy: WHY",
@@ -70,10 +72,11 @@ pub(super) static TABLE: &[Row] = &[
             COMMAND ends"),
     row("keys PREFIX", Prefixes, AnyReads, "all keys with this prefix (\"\": all)", "one key a line",
         Action::Caller(|given| CallerCommand::Keys { prefix: given.bytes(0) })),
-    row("scan PREFIX [LIMIT]", Prefixes, AnyReads, "keys with this prefix and their values, 1000 at most", "JSON",
-        Action::Command(|given| Ok(Command::Scan { range: given.prefix(), limit: given.number(1) }))).with_bare_keys(),
-    row("range FROM TO [LIMIT]", Prefixes, AnyReads, "keys from FROM on and before TO", "JSON",
-        Action::Command(kinds::range)).with_bare_keys(),
+    row("scan PREFIX [LIMIT] [--hex]", Prefixes, AnyReads, "keys with this prefix and their values, 1000 at most", "JSON",
+        Action::Command(|given| Ok(Command::Scan { range: given.prefix(), limit: given.number(1), is_hex: given.has("--hex") })))
+        .notes(HEX).with_bare_keys(),
+    row("range FROM TO [LIMIT] [--hex]", Prefixes, AnyReads, "keys from FROM on and before TO", "JSON",
+        Action::Command(kinds::range)).notes(HEX).with_bare_keys(),
     row("count PREFIX", Prefixes, AnyReads, "number of keys with this prefix", "count N",
         Action::Command(|given| Ok(Command::Count { range: given.prefix() }))).with_bare_keys(),
     row("changes PREFIX POSITION [SECONDS]", Prefixes, AnyReads, "updates since POSITION (now), or waits for one", "JSON",

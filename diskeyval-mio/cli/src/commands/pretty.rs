@@ -299,7 +299,8 @@ fn locks(locks: &Value) -> String {
 
 fn scan(page: &Value) -> String {
     let pairs = items(&page["pairs"]);
-    let rows = pairs.iter().map(|pair| ["key", "revision", "value"].map(|name| cell(&pair[name])));
+    let value = if pairs.iter().any(|pair| pair["valueHex"].is_string()) { "valueHex" } else { "value" };
+    let rows = pairs.iter().map(|pair| ["key", "revision", value].map(|name| cell(&pair[name])));
     let more = if page["more"] == true { "There are more: `keys` and `export` list all.\n" } else { "" };
     if pairs.is_empty() && more.is_empty() {
         "no keys\n".to_owned()

@@ -167,7 +167,7 @@ fn a_blank_line_is_nothing() {
 
 #[test]
 fn ranges_are_prefixes_or_have_two_ends() {
-    let scan = |range, limit| Command::Scan { range, limit };
+    let scan = |range, limit| Command::Scan { range, limit, is_hex: false };
     assert_eq!(parsed("scan user/ 10 "), scan(KeyRange::prefix("user/"), Some(10)));
     assert_eq!(parsed("scan \"\""), scan(KeyRange::all(), None));
     assert_eq!(parsed("range a b"), scan(KeyRange::between("a", "b"), None));
@@ -181,10 +181,10 @@ fn ranges_are_prefixes_or_have_two_ends() {
     assert_eq!(parsed("backup two words"), Command::Backup { file: "two words".into() });
     for (line, said) in [
         ("scan", "stands for all keys"),
-        ("scan a -1", "`scan PREFIX [LIMIT]`"),
-        ("scan a 1 2", "`scan PREFIX [LIMIT]`"),
+        ("scan a -1", "`scan PREFIX [LIMIT] [--hex]`"),
+        ("scan a 1 2", "`scan PREFIX [LIMIT] [--hex]`"),
         ("range b a", "exchange FROM and TO"),
-        ("range a", "`range FROM TO [LIMIT]`"),
+        ("range a", "`range FROM TO [LIMIT] [--hex]`"),
         ("count a b", "`count PREFIX`"),
         ("changes a", "`now`"),
         ("changes a b", "is not a position"),

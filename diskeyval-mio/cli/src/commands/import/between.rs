@@ -8,7 +8,7 @@ use diskeyval_host::command::{Call, text};
 use serde::Deserialize;
 
 use super::Pair;
-use super::writer::{Operation, ask, send_batch};
+use super::writer::{Operation, as_text, ask, send_batch};
 use crate::commands::{Target, print_part};
 use crate::exit::Failure;
 use crate::log;
@@ -23,6 +23,8 @@ pub(in crate::commands) struct Between {
     pub(super) is_dry_run: bool,
     /// The most pairs of the next page.
     page_limit: usize,
+    /// A node of the release before lacks `--hex`.
+    node_has_hex: bool,
     /// The keys that a dry run has listed.
     pub(super) listed: usize,
     /// How many keys were passed over for each reason.
@@ -69,10 +71,21 @@ struct Page {
 }
 
 #[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct Found {
     key: String,
-    value: String,
+    value: Option<String>,
+    value_hex: Option<String>,
     revision: u64,
+}
+
+impl Found {
+    fn value(&self) -> Option<Vec<u8>> {
+        match &self.value_hex {
+            Some(digits) => hex::decode(digits).ok(),
+            None => text::named(self.value.as_ref()?),
+        }
+    }
 }
 
 /// The pairs to set, each with the revision that its key has.
@@ -92,6 +105,7 @@ impl Between {
                 until,
                 is_dry_run,
                 page_limit: PAIRS_PER_KEY,
+                node_has_hex: true,
                 listed: 0,
                 passed_over: BTreeMap::new(),
             }),
@@ -162,14 +176,22 @@ impl Between {
         let mut unread = BTreeMap::new();
         pairs.iter().for_each(|pair| _ = unread.insert(&pair.key[..], pair));
         let mut plan = Plan { revision: 0, pairs: Vec::new(), passed_over: Vec::new() };
+        // Escapes take ten times as long as digits.
+        let is_binary = pairs.iter().any(|pair| as_text(&pair.value).is_none());
         while let Some((&first, &last)) = unread.keys().next().zip(unread.keys().next_back()) {
+            let is_hex = is_binary && self.node_has_hex;
+            let named = |command: &str| format!("{command}{}", if is_hex { " --hex" } else { "" });
             // A range lacks its end, and a key after the last one may be too long.
             let call = match first == last {
-                true => Call::of("scan", &[first, b"1"]),
-                false => Call::of("range", &[first, last, self.page_limit.to_string().as_bytes()]),
+                true => Call::of(&named("scan"), &[first, b"1"]),
+                false => Call::of(&named("range"), &[first, last, self.page_limit.to_string().as_bytes()]),
             };
             let page: Page = match ask(target, &call?)? {
                 Ok(page) => page,
+                Err(answer) if is_hex && answer.starts_with("error: ") => {
+                    self.node_has_hex = false;
+                    continue;
+                }
                 Err(answer) => return Ok(Err(answer)),
             };
             // What is written from now on is no part of the mistake.
@@ -184,7 +206,7 @@ impl Between {
             for found in page.pairs {
                 read_to = text::named(&found.key).unwrap_or_default();
                 let Some(pair) = unread.remove(&read_to[..]) else { continue };
-                if text::named(&found.value).is_some_and(|value| value == pair.value) {
+                if found.value().is_some_and(|value| value == pair.value) {
                     continue;
                 }
                 if found.revision <= self.after {

@@ -265,13 +265,7 @@ pub(super) enum Ttl {
 
 impl Operation<'_> {
     pub(super) fn set(Pair { key, value, seconds }: &Pair) -> Operation<'_> {
-        // A node takes lines of twice the largest value, and escapes can take more.
-        let value = match str::from_utf8(value) {
-            Ok(plain) if !text::has_escape(plain) && added_by_escapes(value) <= value.len() => {
-                Encoded::Value(plain)
-            }
-            _ => Encoded::Hex(hex::encode(value)),
-        };
+        let value = as_text(value).map_or_else(|| Encoded::Hex(hex::encode(value)), Encoded::Value);
         let ttl = seconds.map(|seconds| match seconds {
             ..=TEN_YEARS => Ttl::Seconds(seconds),
             _ => {
@@ -281,6 +275,14 @@ impl Operation<'_> {
         });
         Operation::Set { set: text::name(key), value, ttl }
     }
+}
+
+/// Returns a value as text, unless hexadecimal digits serve better: a node takes lines of twice the largest value, and escapes can
+/// take more.
+pub(super) fn as_text(value: &[u8]) -> Option<&str> {
+    str::from_utf8(value)
+        .ok()
+        .filter(|plain| !text::has_escape(plain) && added_by_escapes(value) <= value.len())
 }
 
 /// Returns by how many bytes a text grows in JSON, at most.

@@ -42,7 +42,10 @@ fn a_wrong_pipe_is_refused_before_its_end() {
 
 /// Runs `import --between` for keys with these numbers. Returns how many bytes the node has answered.
 fn bytes_to_compare(store: &Store, numbers: impl Iterator<Item = usize>) -> u64 {
-    let lines = numbers.map(|number| format!("{{\"key\":\"{number:04}\",\"value\":\"same\"}}\n"));
+    bytes_for_lines(store, numbers.map(|number| format!("{{\"key\":\"{number:04}\",\"value\":\"same\"}}\n")))
+}
+
+fn bytes_for_lines(store: &Store, lines: impl Iterator<Item = String>) -> u64 {
     let [file, relay, control] = ["file", "relay", "control"].map(|name| store.dir.file(name));
     fs::write(&file, String::from_iter(lines)).expect("a file");
     let listener = UnixListener::bind(&relay).expect("a socket");
@@ -70,4 +73,17 @@ fn import_between_reads_few_other_keys_in_any_order() {
     let sorted = bytes_to_compare(&store, 0..4000);
     assert_eq!(bytes_to_compare(&store, (0..4000).map(|number| number * 1237 % 4000)), sorted);
     assert!(bytes_to_compare(&store, (0..4000).step_by(40)) < sorted / 3);
+}
+
+#[test]
+fn import_between_compares_binary_values_as_digits_and_text_as_it_is() {
+    let store = Store::start();
+    // The last key of a batch is read by itself.
+    for (byte, bytes_each) in [(0xff, 2), (0, 2), (b'a', 1)] {
+        let sets = (0..3).map(|number| Op::set(number.to_string(), vec![byte; 10_000]));
+        _ = store.node.batch(Vec::from_iter(sets)).expect("a write");
+        let digits = format!("{byte:02x}").repeat(10_000);
+        let lines = (0..3).map(|number| format!("{{\"key\":\"{number}\",\"valueHex\":\"{digits}\"}}\n"));
+        assert_eq!(bytes_for_lines(&store, lines) / 30_000, bytes_each);
+    }
 }
