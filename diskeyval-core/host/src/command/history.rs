@@ -8,8 +8,7 @@ use diskeyval_proto::{Cause, Error, KeyRange, Position, Read, Status, Update, Vi
 use serde::Serialize;
 
 use super::operate::json;
-use super::response::write_list;
-use super::{Arguments, Awaited, Operate, Response, text};
+use super::{Arguments, Awaited, Operate, Piece, Response, Stream, text};
 
 /// How many values `history` shows by default.
 const SHOWN: usize = 100;
@@ -76,25 +75,29 @@ pub(super) fn of_key(node: &dyn Operate, given: &Arguments, _: Awaited<'_>) -> R
             latest.truncate(limit);
         },
     )?;
-    let mut oldest = view.find(&key).map(|found| found.to_versioned());
-    latest.back().into_iter().for_each(|first| oldest = first.previous.clone());
-    Ok(Response::lazy(move |f| {
-        let updates =
-            latest.iter().map(|update| (update.revision, Some(event(update.cause)), update.value.as_ref()));
-        let all = updates.chain(oldest.iter().map(|found| (found.revision, None, Some(&found.value))));
-        let lines = all.take(limit).map(|(revision, event, value)| {
-            let age_seconds =
-                if let Age::About(age) = status.age_of(revision) { Some(age.as_secs()) } else { None };
-            json(&Line {
-                revision,
-                event,
-                value: value.map(|value| text::name(value)).as_deref(),
-                age_seconds,
-            })
-        });
-        write!(f, r#"{{"reachesBackTo":{after},"values":"#)?;
-        write_list(f, ["[", "]}"], lines)
-    }))
+    let oldest = match latest.back() {
+        Some(first) => first.previous.clone(),
+        None => view.find(&key).map(|found| found.to_versioned()),
+    };
+    // A new TTL shares the value of the update before it.
+    let own_values =
+        latest.iter().filter(|update| update.cause != Cause::Expiry).flat_map(|update| &update.value);
+    let bytes = own_values.map(|value| value.len()).sum();
+    let updates = latest.into_iter().map(|update| (update.revision, Some(event(update.cause)), update.value));
+    let values = updates.chain(oldest.map(|found| (found.revision, None, Some(found.value))));
+    let lines = values.take(limit).enumerate().map(move |(place, (revision, event, value))| {
+        let age_seconds =
+            if let Age::About(age) = status.age_of(revision) { Some(age.as_secs()) } else { None };
+        let value = value.as_ref().map(|value| text::name(value));
+        let line = json(&Line { revision, event, value: value.as_deref(), age_seconds });
+        if place == 0 { line } else { format!(",{line}") }
+    });
+    let mut chunks =
+        [format!(r#","reachesBackTo":{after},"values":["#)].into_iter().chain(lines).chain(["]".into()]);
+    let pieces = move |_: &mut usize| {
+        chunks.next().map_or(Piece::Answer("ok".into()), |chunk| Piece::Chunk(chunk.into()))
+    };
+    Ok(Response::object(Stream::of_pinned(node.pins().history(pieces, bytes))))
 }
 
 fn event(cause: Cause) -> &'static str {

@@ -122,7 +122,7 @@ impl<'n> Stream<'n> {
         Stream::new(move |_| bytes.take().map_or_else(|| Piece::Answer(format!("ok {length}")), Piece::Chunk))
     }
 
-    fn of_pinned(pieces: Pinned<impl FnMut(&mut usize) -> Piece + 'n>) -> Stream<'n> {
+    pub(super) fn of_pinned(pieces: Pinned<impl FnMut(&mut usize) -> Piece + 'n>) -> Stream<'n> {
         Stream::new(move |spared| {
             pieces.read(|next| next(spared)).unwrap_or_else(|| Piece::Answer(CUT_OFF.into()))
         })

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::process::{Output, Stdio};
 
 use diskeyval_processes::Process;
+use serde_json::{Value, json};
 
 use crate::common::{Node, Scratch, diskeyval, output_of, run, spawn, text};
 
@@ -105,4 +106,24 @@ fn a_stalled_backup_gives_way_to_a_later_one() {
     let later = full.pause_too_long(&["backup", "-"]).finish();
     assert!(later.status.success() && full.accepts(&["backup", "verify"], &later.stdout));
     assert!(!full.accepts(&["backup", "verify"], &stalled.fail()));
+}
+
+#[test]
+fn the_old_values_of_a_history_count_although_the_state_is_small() {
+    let mut full = Full::start();
+    full.node.json(&format!(
+        "batch {}",
+        Value::from_iter((0..30).map(|key| json!({"delete": format!("k/{key}")})))
+    ));
+    let value = "\\".repeat(100_000);
+    let overwrite = |node: &mut Node| (0..30).for_each(|_| node.set("k", &value));
+    overwrite(&mut full.node);
+    let first = full.pause(&["history", "k", "30"]);
+    overwrite(&mut full.node);
+    let second = full.pause(&["history", "k", "30"]);
+    overwrite(&mut full.node);
+    full.node.error_with("was cut off");
+    assert!(!first.fail().ends_with(b"\n"));
+    let answer: Value = serde_json::from_slice(&second.finish().stdout).expect("all of it");
+    assert_eq!(answer["values"].as_array().map(Vec::len), Some(30));
 }

@@ -82,17 +82,23 @@ impl Pins {
 
     /// Counts a value that has a view which was just taken.
     pub(crate) fn view<T: Send + 'static>(&self, state: T) -> Pinned<T> {
-        self.pin(state, Duration::ZERO)
+        self.pin(state, 0, Duration::ZERO)
+    }
+
+    /// Counts a value that has so many bytes of the history, which later writes push out.
+    pub(crate) fn history<T: Send + 'static>(&self, state: T, bytes: usize) -> Pinned<T> {
+        self.pin(state, bytes, Duration::ZERO)
     }
 
     /// Counts a value that has a backup which was just begun.
     pub(crate) fn backup<T: Send + 'static>(&self, state: T) -> Pinned<T> {
-        self.pin(state, BACKUP_PRECEDENCE)
+        self.pin(state, 0, BACKUP_PRECEDENCE)
     }
 
-    fn pin<T: Send + 'static>(&self, state: T, precedence: Duration) -> Pinned<T> {
+    fn pin<T: Send + 'static>(&self, state: T, history_bytes: usize, precedence: Duration) -> Pinned<T> {
         let mut readers = lock(&self.0.shared.readers);
-        let usage = self.enforce(&mut readers);
+        let mut usage = self.enforce(&mut readers);
+        usage.bytes += history_bytes;
         let (read_at, state) = (Mutex::new(self.0.now()), Mutex::new(Some(state)));
         let pin = Arc::new(Pin { usage, precedence, read_at, state });
         readers.pins.push(Arc::<Pin<Option<T>>>::downgrade(&pin));
