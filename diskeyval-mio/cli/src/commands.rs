@@ -206,12 +206,18 @@ pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
         !is_cut.get()
     };
     for number in 1_u64.. {
-        let done = match read_command(&mut input, LONGEST, &is_last_line_whole).map_err(Failure::failed)? {
+        // The end of a longer line may never come.
+        let mut bounded = input.by_ref().take(LONGEST as u64 + 1);
+        let line = read_command(&mut bounded, LONGEST, &is_last_line_whole).map_err(Failure::failed)?;
+        let is_too_long = line == Line::TooLong;
+        let done = match line {
             Line::End if is_cut.get() => Err(Failure::input(
                 "the last line was not run: it has no line feed, and nobody reads its answer",
             )),
             Line::End => break,
-            Line::TooLong => Err(Failure::input(format!("the line is longer than {LONGEST} bytes"))),
+            Line::TooLong => Err(Failure::input(format!(
+                "the line is longer than {LONGEST} bytes, so the commands from here on were not run: check that this is a file of commands"
+            ))),
             Line::Whole(line) => match Call::parse(&line).map_err(reject) {
                 Ok(Some(call)) if call.given.row.name() == "quit" => break,
                 Ok(Some(_)) if target.is_lost() => Err(Failure::failed(
@@ -223,7 +229,7 @@ pub(crate) fn run_stdin(target: &mut dyn Target) -> Result<(), Failure> {
         };
         if let Some(failure) = done.err().filter(|failure| !failure.is_success()) {
             first_failure.get_or_insert(failure.report_line((!io::stdin().is_terminal()).then_some(number)));
-            if target.is_lost() || is_cut.get() {
+            if target.is_lost() || is_cut.get() || is_too_long {
                 break;
             }
         }

@@ -87,3 +87,17 @@ fn import_between_compares_binary_values_as_digits_and_text_as_it_is() {
         assert_eq!(bytes_for_lines(&store, lines) / 30_000, bytes_each);
     }
 }
+
+#[test]
+fn an_endless_command_is_refused_before_its_end() {
+    let store = Store::start();
+    let mut ctl = with_memory_cap(512);
+    ctl.args(["ctl", "--control", &store.dir.file("control")]);
+    let mut ctl = spawn(ctl.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()));
+    let (mut pipe, mebibyte) = (ctl.stdin.take().expect("piped"), "a".repeat(1 << 20));
+    pipe.write_all(b"set before 1\nset endless ").expect("it reads");
+    assert!((0..66).any(|_| pipe.write_all(mebibyte.as_bytes()).is_err()));
+    let done = output_of(ctl);
+    assert!(done.status.code() == Some(2) && text(&done.stderr).contains("longer than"), "{done:?}");
+    assert!(store.content().keys().eq(["before"]));
+}
