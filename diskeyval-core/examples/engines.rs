@@ -211,7 +211,7 @@ pub(crate) fn allocations(batch: usize, writes: usize, keys: usize) -> f64 {
 }
 
 /// Instructions for each committed write: two runs of different length under callgrind, and the
-/// difference, so that the start, the founding and the first 100,000 writes cancel out.
+/// difference, so that the start, the bootstrap and the first 100,000 writes cancel out.
 fn instructions(options: &Options) -> Result<(), String> {
     for &batch in &options.batches {
         let writes = 20_480usize.div_ceil(batch) * batch;
@@ -354,7 +354,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// Founds a cluster and lets it elect, in time that does not pass.
+    /// Bootstraps a cluster and lets it elect, in time that does not pass.
     fn elected(nodes: usize, keys: usize) -> Cluster {
         let name = |n: usize| format!("node-{}", n + 1);
         let engine = |own: usize| {

@@ -4,7 +4,7 @@
 //! 1. [`handover`]: a voter stays until it is replaced.
 //! 2. [`ranking`]: one ranking chooses the voters among all replicas.
 //! 3. [`names`]: a replica's own DNS name decides which addresses it dials.
-//! 4. [`founding`]: any replica that knows of data forbids founding, the creation of a new cluster.
+//! 4. [`founding`]: any replica that knows of data forbids the bootstrap, the creation of a new cluster.
 //!
 //! [`replicas`] has what the probes have found. `engine/autopilot.rs` collects the facts, and carries the
 //! steps out.

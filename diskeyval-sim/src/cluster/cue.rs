@@ -1,7 +1,7 @@
 //! When the steps of a plan begin, and when its faults are over.
 //!
 //! With fixed peers they begin at once. With discovery, the scenario says when they may, and then they wait for as many decisions of
-//! replicas as the plan says. So they meet a founding or a replacement, whenever that happens.
+//! replicas as the plan says. So they meet a bootstrap or a replacement, whenever that happens.
 
 use core::time::Duration;
 

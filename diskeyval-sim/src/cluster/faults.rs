@@ -565,7 +565,7 @@ impl World<'_> {
     }
 }
 
-/// Returns the names under which a fault is counted during a founding, and during a replacement.
+/// Returns the names under which a fault is counted during a bootstrap, and during a replacement.
 fn during_change(action: Action) -> [Option<&'static str>; 2] {
     match action {
         Action::PowerCut { .. } => ["during a founding: power cut", "during a replacement: power cut"],

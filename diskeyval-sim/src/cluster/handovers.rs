@@ -195,7 +195,7 @@ impl World<'_> {
     /// A node has stopped by itself.
     pub(super) fn see_exit(&mut self, node: usize) {
         let this = &self.nodes[node];
-        // Before the founding, and before it has read its directory, a node has no copy to hand over.
+        // Before the bootstrap, and before it has read its directory, a node has no copy to hand over.
         let has_copy = this.opened && !this.has_damaged_disk && this.was_member && this.could_hand_over;
         let has_excuse =
             this.handover.leaves || this.handover.ending.is_some_and(|ending| ending.may_give_up);

@@ -447,7 +447,7 @@ impl World<'_> {
         self.nodes.iter().enumerate().any(is_it)
     }
 
-    /// Returns whether the latest voters have a majority of intact replicas, also `without` one node. That holds before any founding.
+    /// Returns whether the latest voters have a majority of intact replicas, also `without` one node. That holds before any bootstrap.
     pub(crate) fn keeps_majority_of_replicas(&self, without: Option<usize>) -> bool {
         let Some(members) = self.latest_members() else { return !self.fleet.is_founded };
         // Voters stand for election by their own logs, which may lack what a learner has.
@@ -461,12 +461,12 @@ impl World<'_> {
         })
     }
 
-    /// Returns whether a cluster was founded, and no replica with any of its data is left.
+    /// Returns whether a cluster was bootstrapped, and no replica with any of its data is left.
     pub(crate) fn has_lost_all_data(&self) -> bool {
         self.fleet.is_founded && self.latest_members().is_none()
     }
 
-    /// Counts something that happens during a founding, or while a voter is being replaced.
+    /// Counts something that happens during a bootstrap, or while a voter is being replaced.
     pub(super) fn count_during_change(&mut self, [founding, replacement]: [Option<&'static str>; 2]) {
         if self.variants.discovery.is_none() {
             return;

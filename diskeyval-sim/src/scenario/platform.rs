@@ -314,7 +314,7 @@ impl Platform<'_, '_> {
         is_mended.then_some(inside)
     }
 
-    /// Waits until the cluster of an environment is founded and mended, and all replicas are ready.
+    /// Waits until the cluster of an environment is bootstrapped and mended, and all replicas are ready.
     fn mend(&mut self, environment: usize) -> Checked {
         let limit = self.discovery.patience() * 4 + self.world.fleet.dns.longest_lag() + SECOND * 15;
         self.wait(limit, SECOND / 4, "the members are the replicas that run", |platform| {

@@ -35,7 +35,7 @@ pub(crate) enum Hidden {
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Events {
-    /// The option `voters` at the founding, and after a rolling restart.
+    /// The option `voters` at the bootstrap, and after a rolling restart.
     pub(crate) voters: [usize; 2],
     /// So many of the first replicas have lasting directories.
     pub(crate) lasting: usize,

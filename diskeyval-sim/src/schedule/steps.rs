@@ -428,7 +428,7 @@ impl Discovery {
         if matches!(self.scenario, Scenario::Alone | Scenario::SoleVoter) { 1 } else { VOTERS }
     }
 
-    /// Returns both the grace period of a founding and the time after which a silent member is replaced.
+    /// Returns both the grace period of a bootstrap and the time after which a silent member is replaced.
     pub(crate) fn patience(self) -> Duration {
         Duration::from_secs(10) / self.haste
     }

@@ -16,7 +16,7 @@ use crate::trace::observe::Violation;
 use crate::workload::program::{Hands, Program, Wish};
 use crate::workload::tasks::{Place, Processes};
 
-/// When the callers begin. The cluster has been founded by then.
+/// When the callers begin. The cluster has been bootstrapped by then.
 const BEGINNING: Duration = Duration::from_secs(25);
 
 /// The pause between two calls of a process.

@@ -1,4 +1,4 @@
-//! Runs a cluster whose replicas find each other by discovery: founds (bootstraps) it, keeps enough voters
+//! Runs a cluster whose replicas find each other by discovery: bootstraps it, keeps enough voters
 //! and learners, and reports its decisions. A replica resolves the discovery name, and *probes* each address
 //! to learn which replica runs there.
 //!
@@ -33,7 +33,7 @@ pub use ending::HANDOVER_LIMIT;
 use members::{Observations, Outlook};
 pub(super) use obstacles::KNEW_A_CLUSTER;
 
-/// Probe intervals for which a replica relies on a member that it has found, or on a founder that has probed
+/// Probe intervals for which a replica relies on a member that it has found, or on a bootstrapping node that has probed
 /// it.
 const TRUST_INTERVALS: u32 = 3;
 
@@ -43,7 +43,7 @@ pub(super) struct Autopilot {
     pub(super) discovery: Option<Discovery>,
     /// All options of a replica, for its reset.
     pub(super) settings: Option<Box<Settings>>,
-    /// How long the replicas must stay the same before one founds a cluster.
+    /// How long the replicas must stay the same before one bootstraps a cluster.
     founding_grace: Duration,
     /// When the next check is due. `None`: there is nothing to check, without discovery.
     pub(super) check_at: Option<Instant>,
@@ -144,7 +144,7 @@ impl Autopilot {
         self.check_at = is_needed.then_some(at);
     }
 
-    /// Collects the facts that decide whether this replica founds a cluster.
+    /// Collects the facts that decide whether this replica bootstraps a cluster.
     pub(super) fn founding<'n>(&self, node: Facts<'n>) -> Option<Founding<'n>> {
         Some(Founding {
             id: &node.own.id,
@@ -157,7 +157,7 @@ impl Autopilot {
         })
     }
 
-    /// Founds the cluster if this node may, and gives a founding up if there is a cluster already.
+    /// Bootstraps the cluster if this node may, and gives a bootstrap up if there is a cluster already.
     pub(super) fn bootstrap_if_allowed(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         if node.raft.is_bootstrapped() {
             return;
@@ -196,7 +196,7 @@ impl Autopilot {
             && !observer.is_active()
     }
 
-    /// Records durably that this replica has met a cluster, so that it founds no other. A replica that may
+    /// Records durably that this replica has met a cluster, so that it bootstraps no other. A replica that may
     /// forget the cluster does so once the cluster has vanished.
     fn remember_or_forget_cluster(&mut self, node: &mut Parts<'_>, observer: &Observer) {
         let may_forget = self.may_forget_cluster(node.facts(), observer);

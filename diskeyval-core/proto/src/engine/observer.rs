@@ -11,7 +11,7 @@
 //!    go to the leader again when the feed ends (`requests/observers.rs`).
 //! 3. A replica that is no member has promised nothing. So it resets by itself if its files are damaged, or
 //!    if its cluster is gone and the discovery name leads to a recovered or restored one. It does not reset
-//!    for a newly founded cluster, since it may have the last copy of the data.
+//!    for a new cluster, since it may have the last copy of the data.
 //!
 //! An observer applies an entry without waiting for its own disk. A majority has stored that entry, and a
 //! further fsync would slow each write.

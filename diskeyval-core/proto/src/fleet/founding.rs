@@ -1,10 +1,10 @@
-//! Rule 4: any replica that knows of data forbids founding, the creation of a new cluster.
+//! Rule 4: any replica that knows of data forbids the bootstrap, the creation of a new cluster.
 //!
 //! A replica is *blank* if it knows of no cluster. One that knows of data probes the addresses that the DNS
 //! name lists for as long as it runs, and reports its own (`names.rs`). A blank replica that meets data stops
 //! being blank: for good if it has a directory, and otherwise until that data is gone.
 //!
-//! A blank node founds when all this has held throughout the grace period:
+//! A blank node bootstraps when all this has held throughout the grace period:
 //!
 //! 1. It has known the same addresses, its own among them: those that the name has listed lately, and those
 //!    that peers report.
@@ -17,7 +17,7 @@
 //! Of two nodes that would found, one has probed the other. Either the probed node was no longer blank, or
 //! the higher id has yielded.
 //!
-//! A replica with a backup founds whatever its id. In place of the fourth condition, it has not been blank
+//! A replica with a backup bootstraps whatever its id. In place of the fourth condition, it has not been blank
 //! itself throughout the grace period, which has stopped all others.
 
 #[cfg(test)]
@@ -61,7 +61,7 @@ impl Replicas {
     }
 }
 
-/// What a node needs to decide about founding.
+/// What a node needs to decide about the bootstrap.
 pub(crate) struct Founding<'f> {
     pub(crate) id: &'f NodeId,
     /// What this node says about itself in probes.
@@ -77,7 +77,7 @@ pub(crate) struct Founding<'f> {
 }
 
 impl Founding<'_> {
-    /// Returns the first voters, or what keeps this node from founding.
+    /// Returns the first voters, or what keeps this node from bootstrapping.
     pub(crate) fn check(&self) -> Result<Vec<Seat>, String> {
         let found = self.enough_blank_replicas()?;
         if let Some(lowest) = found.keys().next().filter(|lowest| **lowest != self.id) {
@@ -98,7 +98,7 @@ impl Founding<'_> {
         Ok(found.into_iter().take(self.voters).map(seat).collect())
     }
 
-    /// Returns what keeps this node from founding a cluster from its backup.
+    /// Returns what keeps this node from bootstrapping a cluster from its backup.
     pub(crate) fn check_restore(&self) -> Result<(), String> {
         self.enough_blank_replicas()?;
         if is(Mutant::RestoresAtOnce) {

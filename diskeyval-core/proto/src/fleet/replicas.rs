@@ -23,7 +23,7 @@ use crate::types::{Address, ClusterId, DialId, Incarnation, Instant, NodeId, Sto
 pub(crate) use pace::Pace;
 pub(crate) use pace::order;
 
-/// The largest number of addresses that a node tracks. Further addresses forbid founding, and are ignored
+/// The largest number of addresses that a node tracks. Further addresses forbid the bootstrap, and are ignored
 /// unless they belong to members.
 pub(crate) const MAX_ADDRESSES: usize = 256;
 

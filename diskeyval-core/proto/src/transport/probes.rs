@@ -171,7 +171,7 @@ impl Transport {
         self.discovery()?.preferred().find(|(_, replica)| is_it(replica)).map(|(address, _)| address)
     }
 
-    /// Forgets the members of a founding that was given up.
+    /// Forgets the members of a bootstrap that was given up.
     pub(crate) fn forget_founding(&mut self) {
         (self.hello.configuration, self.hello.named, self.members.latest) = (EntryId::default(), None, None);
         let unlinked = |peer: &super::Peer| peer.link.is_none() && matches!(peer.dial, Dial::At(_));

@@ -159,7 +159,7 @@ impl Transport {
         let place = |entry: EntryId| (entry.term, entry.index);
         let is_expected = self.members.is_applied(&hello.node);
         mutate!(is_expected, AppliedMembersAreStrangers => false, RemovedIsWelcome => true);
-        // A replica without a cluster knows no members, and any founder or leader may call, unless the name
+        // A replica without a cluster knows no members, and any bootstrapping node or leader may call, unless the name
         // means another cluster.
         if self.replicas.is_some()
             && self.hello.cluster.is_none()

@@ -11,7 +11,7 @@ use std::time::Duration;
 use diskeyval_mio::certs::Authority;
 use diskeyval_mio::{Command, Config, Doubt, Driver, Error, Node, Read, Refusal};
 
-/// One that founds a cluster by itself, or waits for a peer that never comes.
+/// One that bootstraps a cluster by itself, or waits for a peer that never comes.
 fn node(authority: &Authority, peer: Option<&str>) -> (Node, Driver) {
     let mut config = Config::new("n1").expect("a good name").listen("127.0.0.1", 0);
     config.max_clock_drift = Some(100);

@@ -1,5 +1,5 @@
 //! Tracks several clusters: the one that was bootstrapped, one for each node that was forced to start a
-//! new cluster, and one for each set of replicas that founds its own. Each has its own log, leaders and clients.
+//! new cluster, and one for each set of replicas that bootstraps its own. Each has its own log, leaders and clients.
 
 use diskeyval_core::{ClusterId, EntryId, NodeId};
 use diskeyval_proto::Record;

@@ -1,4 +1,4 @@
-//! A6 after a disaster: nobody founds a cluster beside a replica with data, and `recover` keeps all that this replica has applied.
+//! A6 after a disaster: nobody bootstraps a cluster beside a replica with data, and `recover` keeps all that this replica has applied.
 
 use diskeyval_core::{Answer, Request};
 

@@ -89,7 +89,7 @@ impl Platform<'_, '_> {
         replicas
     }
 
-    /// Founds the cluster, changes its options, and fills it. Returns the replicas in any order.
+    /// Bootstraps the cluster, changes its options, and fills it. Returns the replicas in any order.
     fn prepare(
         &mut self,
         Events { voters: [first, second], lasting, copy, .. }: Events,
@@ -133,7 +133,7 @@ impl Platform<'_, '_> {
         self.stop_within(ending, events.within)
     }
 
-    /// Deletes a replica that has exited, unless its directory lasts. The name lists such a replica, which keeps others from founding.
+    /// Deletes a replica that has exited, unless its directory lasts. The name lists such a replica, which keeps others from bootstrapping.
     fn clear_away(&mut self, replica: usize) {
         match self.world.is_temporary(replica) {
             true => self.world.delete_replica(replica),

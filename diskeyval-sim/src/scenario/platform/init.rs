@@ -52,7 +52,7 @@ fn wait_for_operator(platform: &mut Platform<'_, '_>) -> Checked {
     }
 }
 
-/// Makes up to three calls, and hits the founder. The operator calls again only after a fault.
+/// Makes up to three calls, and hits the bootstrapping node. The operator calls again only after a fault.
 fn start(platform: &mut Platform<'_, '_>, saved: Option<&Saved>) -> Checked {
     let patience = platform.discovery.patience();
     let budget = patience * 3 + SECOND * 5;
@@ -67,7 +67,7 @@ fn start(platform: &mut Platform<'_, '_>, saved: Option<&Saved>) -> Checked {
     platform.world.cue_steps();
     let mut calls = Vec::from_iter(call(platform));
     for _ in 0..platform.count(0, 2) {
-        // The second call meets the probes of the first, or its founding.
+        // The second call meets the probes of the first, or its bootstrap.
         let apart = *platform.choices.pick(&[Duration::ZERO, Duration::ZERO, patience / 5, patience * 3 / 2]);
         platform.pause(apart)?;
         platform.world.coverage.count("init: two at once");

@@ -123,7 +123,7 @@ fn steady(platform: &mut Platform<'_, '_>) -> Checked {
     platform.mend(0)
 }
 
-/// Replicas start one after the other, the lowest id comes late, and the founder fails at any step.
+/// Replicas start one after the other, the lowest id comes late, and the bootstrapping node fails at any step.
 fn founding(platform: &mut Platform<'_, '_>) -> Checked {
     let (count, patience) = (platform.replicas(1), platform.discovery.patience());
     platform.world.cue_steps();
@@ -214,7 +214,7 @@ fn bad_name(platform: &mut Platform<'_, '_>) -> Checked {
 fn blank_replicas(platform: &mut Platform<'_, '_>) -> Checked {
     let patience = platform.discovery.patience();
     if platform.choices.chance(1, 4) {
-        // A founder disappears with its genesis, and comes back to a cluster.
+        // A bootstrapping node disappears with its genesis, and comes back to a cluster.
         platform.add(4);
         let founder = platform.founder()?;
         platform.cut(founder, patience * 3);

@@ -1,4 +1,4 @@
-//! What keeps a replica from founding, joining or mending a cluster, in words for people.
+//! What keeps a replica from bootstrapping, joining or mending a cluster, in words for people.
 
 use alloc::collections::VecDeque;
 use alloc::format;

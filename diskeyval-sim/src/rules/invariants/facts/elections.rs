@@ -69,7 +69,7 @@ impl Facts {
 
     /// Checks that a term has one leader. The exception is a bootstrap: a node that loses its disk before
     /// that is complete may vote again, by its name, so that two nodes may be elected to bootstrap. Their two
-    /// clusters never mix (see S12). The same holds for a founder that has died with its genesis.
+    /// clusters never mix (see S12). The same holds for a bootstrapping node that has died with its genesis.
     fn check_only_leader(&self, at: usize, term: u64, by_name: bool, findings: &mut Findings) {
         let others = self.leaderships.get(&term).map_or(&[][..], Vec::as_slice);
         let wiped = self.storages.iter().any(|storage| {

@@ -1,4 +1,4 @@
-//! Replicas with discovery: nodes that are added during a run, copied disks, and the genesis that a founder writes before any election.
+//! Replicas with discovery: nodes that are added during a run, copied disks, and the genesis that a bootstrapping node writes before any election.
 
 use diskeyval_core::{Incarnation, NodeId};
 use diskeyval_proto::inspect::{Said, What};
@@ -28,7 +28,7 @@ impl Facts {
         (0..self.storages.len()).filter(move |storage| self.storages[*storage].incarnation == incarnation)
     }
 
-    /// Returns whether a replica is elected with another genesis than a former founder that is down, before any cluster exists. Each
+    /// Returns whether a replica is elected with another genesis than a former bootstrapping node that is down, before any cluster exists. Each
     /// genesis begins with the first term.
     pub(super) fn founds_again(&self, at: usize, former: usize, its_log: Place) -> bool {
         let genesis = |log: Place| self.tree.at(log, 1);
@@ -38,7 +38,7 @@ impl Facts {
             && genesis(its_log) != genesis(self.nodes[at].now.last)
     }
 
-    /// Returns whether a new entry is the genesis of a replica that founds a cluster in its current term.
+    /// Returns whether a new entry is the genesis of a replica that bootstraps a cluster in its current term.
     pub(super) fn founds(&self, at: usize, said: &Said) -> bool {
         let now = self.nodes[at].now;
         self.founders == 0

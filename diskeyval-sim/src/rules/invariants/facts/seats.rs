@@ -104,7 +104,7 @@ impl Facts {
         };
         let mut founders = self.names[..self.founders].to_vec();
         founders.small_sort();
-        // With discovery, the founder chooses them among the replicas that have answered.
+        // With discovery, the bootstrapping node chooses them among the replicas that have answered.
         let are_all_bound = seats.iter().all(|(_, bound)| bound.is_some());
         if !(names(seats).eq(&founders) || founders.is_empty() && are_all_bound) {
             findings
