@@ -20,7 +20,7 @@ use diskeyval_host::command::{
 use diskeyval_proto::internal::{Action, BatchExt, OpExt};
 
 use crate::exit::{Answered, Failure};
-use crate::{lines, terminal};
+use crate::{lines, log, terminal};
 pub(crate) use answer::Answer;
 pub(crate) use files::{is_stdout, save_stream, unreadable};
 pub(crate) use in_process::InProcess;
@@ -158,6 +158,14 @@ pub(crate) fn run(target: &mut dyn Target, call: &Call, source: Source) -> Resul
         false => target.request_into(call, &mut answer)?,
     }
     drop(progress);
+    // This process has accepted the command.
+    if [&b"error: the form of"[..], b"error: \""].iter().any(|start| answer.kept.starts_with(start))
+        && call.given.row.name() != "help"
+    {
+        log::warning(
+            "the node is of an older version, which lacks this form of the command: update it, or ask another node",
+        );
+    }
     let printed = answer.printed.take().unwrap_or_else(|| {
         let text = terminal::is_pretty().then(|| pretty::render(call, &answer.kept)).flatten();
         print_data(text.as_ref().map_or(&answer.kept, |text| text.as_bytes()))

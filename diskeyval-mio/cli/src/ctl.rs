@@ -21,7 +21,6 @@ use serde_json::Value;
 use crate::args::CtlArgs;
 use crate::commands::{self, Answer, Source, Target, Watch};
 use crate::exit::Failure;
-use crate::log;
 use crate::prompt::{self, Owner};
 use crate::terminal::for_shell;
 use backoff::Backoff;
@@ -239,15 +238,7 @@ impl Target for Connection<'_> {
         done.map_err(|error| match self.give_up(&error) {
             why @ (FROZEN | CUT_OFF) if call.given.row.only_reads() => Failure::failed(why),
             why => Failure::unknown(format!("{why}: whether the command had its effect is not known")),
-        })?;
-        if [&b"error: the form of"[..], b"error: \""].iter().any(|start| answer.kept.starts_with(start))
-            && call.given.row.name() != "help"
-        {
-            log::warning(
-                "the node is of an older version, which lacks this form of the command: update it, or ask another node",
-            );
-        }
-        Ok(())
+        })
     }
 
     fn begin(&mut self, command: &CallerCommand) -> Result<Piece, Failure> {

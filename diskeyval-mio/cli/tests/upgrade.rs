@@ -254,9 +254,11 @@ fn a_new_ctl_compares_binary_values_at_an_old_node() {
     for written in [" 1\n", " 0\n"] {
         let done =
             cluster.ctl(NEW, 0).args(["import", "--between", "0", "1000", &file]).output().expect("it runs");
-        assert!(text(&done.stdout).ends_with(written), "{done:?}");
+        assert!(text(&done.stdout).ends_with(written) && done.stderr.is_empty(), "{done:?}");
     }
     assert_eq!(old[0].ask("get k1"), r"value \xff\x00");
+    let typed = cluster.ctl(NEW, 0).args(["scan", "k", "--hex"]).output().expect("it runs");
+    assert!(text(&typed.stderr).contains("older version"), "{typed:?}");
 }
 
 #[test]
