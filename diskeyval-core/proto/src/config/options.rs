@@ -60,7 +60,7 @@ pub struct RemovedOption {
 pub const REMOVED: [RemovedOption; 1] = [RemovedOption {
     flag: "hold-level",
     field: "holdLevel",
-    remedy: "this option is gone, so remove it. Going back to the release before works at every level",
+    remedy: "this option is gone, so remove it. Going back to the release before works until the first count or append",
 }];
 
 /// The ways to find the other nodes, and the kinds of credentials. A node has one of each.
