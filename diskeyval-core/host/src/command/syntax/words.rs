@@ -95,6 +95,13 @@ fn as_typed(mut sorted: Sorted<'_>) -> Result<Arguments, Mistake> {
     if let Some(option) = checked.find(|word| looks_like_option(word) || is_short_option(word)) {
         return Err(unknown_option(row, option));
     }
+    // A shell splits an unquoted comment of SQL into such words.
+    if is_joined && last == Some(Kind::Value) && sorted.exact_from.is_some_and(|place| place > 0) {
+        return Err(row.mistake(format!(
+            "the `--` may be a part of the value: give the value as one argument, or put `--` after `{}`",
+            row.name()
+        )));
+    }
     if !is_exact {
         if let (Some(Kind::Prefix), Some(prefix @ &mut br#""""#)) = (kinds.first(), values.first_mut()) {
             *prefix = b"";
