@@ -195,7 +195,7 @@ extend!(RequestExt for Request {
 extend!(ScanExt for crate::Scan {
     fn is_descending(&self) -> bool { self.reversed }
     fn has_values(&self) -> bool { !self.keys_only }
-    fn lower_limit(&self) -> Option<usize> { (self.limit < MAX_PAIRS).then_some(self.limit) }
+    fn own_limit(&self) -> Option<usize> { (self.has_own_limit && self.limit <= MAX_PAIRS).then_some(self.limit) }
     fn is_first_page_of_pairs(&self) -> bool { !self.count_only && self.view().is_none() && self.page_at_node().is_none() }
 });
 

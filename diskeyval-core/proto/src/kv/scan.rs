@@ -31,6 +31,8 @@ pub struct Scan {
     pub(crate) range: KeyRange,
     pub(crate) reversed: bool,
     pub(crate) limit: usize,
+    /// The caller has set the limit. Only then may a transaction return a part of the range.
+    pub(crate) has_own_limit: bool,
     pub(crate) keys_only: bool,
     pub(crate) count_only: bool,
     state: State,
@@ -117,6 +119,7 @@ impl From<KeyRange> for Scan {
             range,
             reversed: false,
             limit: MAX_PAIRS,
+            has_own_limit: false,
             keys_only: false,
             count_only: false,
             state: State::Present,
@@ -135,7 +138,7 @@ impl Scan {
     /// and values.
     #[must_use]
     pub fn limit(self, limit: usize) -> Scan {
-        Scan { limit, ..self }
+        Scan { limit, has_own_limit: true, ..self }
     }
 
     /// Returns keys with their revisions, without values.

@@ -167,7 +167,7 @@ fn sums_follow_the_order_of_the_calls() {
 #[test]
 #[expect(clippy::unit_arg, reason = "each case stays on its line")]
 fn what_cannot_work_is_refused_with_its_cause_and_writes_nothing() {
-    let cases: [(Body, &str); 9] = [
+    let cases: [(Body, &str); 10] = [
         (|tx| Ok(tx.add("text", 1)), "\"text\" holds no decimal number"),
         (|tx| tx.get("text").map(|_| tx.add("text", 1)), "\"text\" holds no decimal number"),
         (|tx| Ok(tx.add("n", i64::MAX)), "would leave the range"),
@@ -182,6 +182,10 @@ fn what_cannot_work_is_refused_with_its_cause_and_writes_nothing() {
             "read first, then append",
         ),
         (|tx| tx.range(KeyRange::prefix("many/")).map(drop), "more than the 1000 keys"),
+        (
+            |tx| tx.range(Scan::from(KeyRange::prefix("many/")).limit(1001)).map(drop),
+            "more than the 1000 keys",
+        ),
         (
             |tx| Ok((0..1024).for_each(|key| tx.delete(format!("k{key}")))),
             "has 1025 operations, and the limit is 1024",
@@ -204,6 +208,8 @@ fn what_cannot_work_is_refused_with_its_cause_and_writes_nothing() {
         assert!(matches!(alone, Err(Error::Refused(Refusal::NotApplied { .. }))), "{alone:?}");
         let most = handle.transaction(|tx| tx.range(KeyRange::prefix("many/").after("many/0000")));
         assert_eq!(world.run_alone(most).map(|pairs| pairs.len()), Ok(1000));
+        let page = handle.transaction(|tx| tx.range(Scan::from(KeyRange::prefix("many/")).limit(1000)));
+        assert_eq!(world.run_alone(page).map(|pairs| pairs.len()), Ok(1000));
     });
 }
 

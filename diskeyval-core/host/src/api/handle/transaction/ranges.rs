@@ -58,12 +58,12 @@ impl Transaction {
     /// Returns the keys and values of a range, with the changes of this transaction. It commits only if no
     /// key in the range was set or deleted meanwhile. Each key counts as one of its 1024 operations.
     ///
-    /// With a [`limit`](Scan::limit) below 1000, keys beyond the last one that is returned cause no conflict.
+    /// With a [`limit`](Scan::limit) of up to 1000, keys beyond the last one that is returned cause no conflict.
     /// Without one, the result is the whole range or an error, never a part.
     ///
     /// # Errors
     /// - As [`count`](Transaction::count).
-    /// - [`Refusal::TooLarge`]: the range has more than 1000 keys, and the scan has no lower limit.
+    /// - [`Refusal::TooLarge`]: the range has more than 1000 keys, and the scan has no such limit.
     /// - [`Refusal::BadBatch`]: the scan only counts, or continues a page.
     #[doc(alias = "scan")]
     pub fn range(&mut self, scan: impl Into<Scan>) -> Result<Vec<(Bytes, Bytes)>, Error> {
@@ -77,7 +77,7 @@ impl Transaction {
             return Err(self.fail(Refusal::BadBatch { why: why.into() }));
         }
         // One key more than the most shows that the range is too large.
-        let wanted = scan.lower_limit().unwrap_or(MAX_PAIRS + 1);
+        let wanted = scan.own_limit().unwrap_or(MAX_PAIRS + 1);
         if wanted == 0 {
             return Ok(Vec::new());
         }
