@@ -71,14 +71,14 @@ impl<K> Store<K> {
 
     /// Sets a new key that sorts after all keys that were appended with this prefix before, and returns it.
     /// The key is the prefix and 20 hexadecimal digits, as for [`Op::append`](diskeyval_proto::Op::append).
-    /// So a cursor over the prefix misses nothing.
+    /// So a cursor over [`KeyRange::feed`](diskeyval_proto::KeyRange::feed) misses nothing.
     ///
     /// ```no_run
     /// use diskeyval_smol::{KeyRange, Read};
     ///
     /// # async fn example(node: &diskeyval_smol::Node) -> Result<(), diskeyval_smol::Error> {
     /// let key = node.append("audit/", "ann has logged in").await?;
-    /// let later = node.scan(KeyRange::prefix("audit/").after(key), Read::Local).await?;
+    /// let later = node.scan(KeyRange::feed("audit/").after(key), Read::Local).await?;
     /// # Ok(())
     /// # }
     /// ```

@@ -182,7 +182,8 @@ impl Op {
     }
 
     /// Sets a new key whose name is the prefix and 20 hexadecimal digits: 16 for the revision of the batch, and 4 that number its
-    /// appends. So the keys of a prefix sort in the order of their commits. [`BatchResult::appended`] returns the name.
+    /// appends. So the keys of a prefix sort in the order of their commits. [`BatchResult::appended`] returns the name, and
+    /// [`KeyRange::feed`] the range of all such names.
     ///
     /// It does not match if a key would sort at or above the new one among the appended keys, as after an import into a new cluster.
     #[doc(alias = "versionstamp")]

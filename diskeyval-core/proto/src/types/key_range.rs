@@ -58,6 +58,23 @@ impl KeyRange {
         KeyRange { start: start.into_bytes(), end: Some(end.into_bytes()) }
     }
 
+    /// Returns the range of the keys that are [appended](crate::Op::append) with this prefix.
+    ///
+    /// Read a feed with this range. The whole prefix can have other keys that sort after all entries, and a cursor that has reached
+    /// one of those misses every later entry.
+    ///
+    /// ```
+    /// # use diskeyval_proto as diskeyval_core;
+    /// use diskeyval_core::KeyRange;
+    ///
+    /// let feed = KeyRange::feed("audit/");
+    /// assert!(feed.contains(b"audit/000000000000002a0000") && !feed.contains(b"audit/cursor"));
+    /// ```
+    pub fn feed(prefix: impl IntoBytes) -> KeyRange {
+        // The first digit of a revision changes only after 2^60 writes.
+        KeyRange::prefix([&prefix.into_bytes()[..], b"0"].concat())
+    }
+
     /// Returns the part of this range whose keys are greater than `key`. With the last key that was read, this is a cursor.
     ///
     /// ```

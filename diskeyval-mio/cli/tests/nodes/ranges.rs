@@ -123,7 +123,7 @@ impl Cursor {
     /// Reads the next few keys. Returns `false` at the end of the feed.
     fn advance(&mut self, client: &Client, read: Read) -> bool {
         let last = self.0.last().map(|(key, _)| key.clone()).unwrap_or_default();
-        let Ok(page) = client.scan(Scan::from(KeyRange::prefix("feed/").after(last)).limit(7), read) else {
+        let Ok(page) = client.scan(Scan::from(KeyRange::feed("feed/").after(last)).limit(7), read) else {
             return true;
         };
         self.0.extend(page.pairs.into_iter().map(|(key, found)| (key, found.value)));

@@ -214,6 +214,21 @@ fn what_cannot_work_is_refused_with_its_cause_and_writes_nothing() {
 }
 
 #[test]
+fn other_keys_with_the_prefix_of_a_feed_never_reach_its_cursor() {
+    at_both(|world, handle| {
+        write(world, Op::set("feed/cursor", ""));
+        let mut cursor = Bytes::new();
+        for _ in 0..2 {
+            let appended = world.run_alone(handle.append("feed/", "")).expect("a key");
+            write(world, Op::append("feed/red/", ""));
+            let unread = handle.transaction(|tx| tx.range(KeyRange::feed("feed/").after(cursor.clone())));
+            assert_eq!(world.run_alone(unread).map(keys), Ok(vec![appended.clone()]));
+            cursor = appended;
+        }
+    });
+}
+
+#[test]
 fn a_client_fetches_the_values_that_one_answer_has_no_room_for() {
     at_both(|world, handle| {
         for key in ["s/2", "s/4", "s/6"] {
