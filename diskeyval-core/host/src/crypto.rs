@@ -44,7 +44,8 @@ fn provider() -> Option<CryptoProvider> {
 pub(crate) fn no_tls() -> ConfigError {
     ConfigError::BadTls {
         part: "cert",
-        why: "there is none, and nodes speak only mutual TLS: give a secret with `Config::secret_file`, or \
+        why: "there is none, and nodes speak only mutual TLS: give a secret with `Config::secret_file` \
+              (`from_env` reads DISKEYVAL_SECRET_FILE), or \
               set certificate, key and CA with `Config::tls`, or their files with `Config::tls_files` (for a \
               client, `ClientConfig` has the same methods)"
             .into(),

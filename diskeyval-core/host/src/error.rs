@@ -7,7 +7,6 @@ use std::path::PathBuf;
 use diskeyval_proto::{Address, ConfigError, StorageFault};
 
 /// Why a node did not start.
-#[derive(Debug)]
 #[non_exhaustive]
 pub enum StartError {
     /// The configuration is invalid.
@@ -103,6 +102,13 @@ pub fn io_error_text(error: &io::Error) -> String {
     match too_many_open(error) {
         Some(remedy) => format!("{error}: {remedy}"),
         None => error.to_string(),
+    }
+}
+
+// A `main` that returns the error prints this form, so it names the remedy, too.
+impl fmt::Debug for StartError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
     }
 }
 

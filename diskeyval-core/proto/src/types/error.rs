@@ -426,7 +426,7 @@ impl fmt::Display for StorageFault {
 }
 
 /// Error in a [`Config`](crate::Config).
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ConfigError {
     /// A node id is not 1 to 63 of `A-Z a-z 0-9 _ . -`, or is the reserved word `client`.
@@ -574,6 +574,13 @@ pub enum ConfigError {
         /// Name of the client.
         name: String,
     },
+}
+
+// A `main` that returns the error prints this form, so it names the remedy, too.
+impl fmt::Debug for ConfigError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
 }
 
 impl fmt::Display for ConfigError {

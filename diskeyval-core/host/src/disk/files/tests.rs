@@ -329,6 +329,7 @@ fn a_directory_is_locked_and_the_error_names_its_user() {
     let refused = Directory::open(dir.text()).expect_err("in use");
     let StartError::DirectoryInUse { path, holder } = &refused else { panic!("{refused:?}") };
     assert_eq!(path, dir.0.path());
+    assert!(format!("{refused:?}").ends_with("give each its own directory"), "`main` prints the remedy");
     // The locks of Windows also forbid reading the process id through another handle. Those of Wine do not.
     if cfg!(not(windows)) || holder.is_some() {
         assert_eq!(*holder, Some(std::process::id()));
