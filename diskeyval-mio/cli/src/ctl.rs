@@ -92,7 +92,8 @@ impl Connection<'_> {
             (None, None) => return Err(Failure::input("there is no node: give its directory as --data")),
         };
         let timeout = args.timeout_ms.unwrap_or(PATIENCE);
-        let stream = liveness::connect_within(&socket, timeout).map_err(|error| unreachable(at, &error))?;
+        let stream =
+            liveness::connect_within(&socket, timeout).map_err(|error| unreachable(at, &socket, &error))?;
         let answers = BufReader::new(Answers::new(stream, socket.clone(), timeout));
         Ok(Connection {
             named_by: (option, at),
@@ -290,8 +291,12 @@ impl Target for Connection<'_> {
     }
 }
 
-fn unreachable(at: &Path, error: &io::Error) -> Failure {
+fn unreachable(at: &Path, socket: &Path, error: &io::Error) -> Failure {
     let why = match error.kind() {
+        // A node writes its files again once the directory is back, but not after a restart.
+        ErrorKind::NotFound if !socket.with_file_name(".").exists() => {
+            "no node is running there, or its directory was removed: then create that again before you stop the node"
+        }
         ErrorKind::NotFound => {
             "no node is running there, or it has no control socket (an application without discovery opens one by `Config::control`)"
         }

@@ -187,7 +187,12 @@ fn a_node_that_was_killed_or_is_damaged_can_be_asked_again() {
     }
     node.child.kill();
     fails(&["ctl", "--data", &node.data, "status"], 1, ["has ended", "start it again"]);
-    fails(&["ctl", "--data", dir.path(), "status"], 1, ["no node is running there"]);
+    fails(&["ctl", "--data", dir.path(), "status"], 1, ["no node is running there", "no control socket"]);
+    fails(
+        &["ctl", "--data", &dir.file("removed"), "status"],
+        1,
+        ["no node is running there", "create that again"],
+    );
 
     let segment = format!("{}/wal-0000000000000001", node.data);
     let mut bytes = fs::read(&segment).expect("a segment");
