@@ -16,6 +16,9 @@ use crate::api::lock_queue::QUEUES;
 use crate::disk::deleted::SafetyCopies;
 use crate::log::{self, info, warn};
 
+/// A step ends once its values have this size. Each node hashes and frees them in one turn.
+const STEP_BYTES: usize = 64 << 20;
+
 /// Returns where a copy of the keys with a prefix would lie, or why there would be none.
 fn find_room(node: &dyn Operate, prefix: &[u8]) -> Result<(SafetyCopies, Status), String> {
     if node.is_client() {
@@ -73,10 +76,11 @@ impl Deletion<'_> {
             if !self.steps.may_have_written {
                 (self.before, self.until) = (page.revision, page.revision);
             }
+            let mut keys = Vec::from_iter(page.pairs.into_iter().map(|(key, _)| key));
+            let is_cut = self.cut_to_one_step(&mut keys)?;
             let rest =
-                page.pairs.last().filter(|_| page.next.is_some()).map(|(last, _)| range.rest(last, false));
-            let keys: Vec<Bytes> =
-                page.pairs.into_iter().map(|(key, _)| key).filter(|key| !is_lock_key(key)).collect();
+                keys.last().filter(|_| is_cut || page.next.is_some()).map(|last| range.rest(last, false));
+            keys.retain(|key| !is_lock_key(key));
             if keys.is_empty() {
                 let Some(rest) = rest else { return Ok(()) };
                 range = rest;
@@ -98,6 +102,20 @@ impl Deletion<'_> {
             let Some(rest) = rest else { return Ok(()) };
             range = rest;
         }
+    }
+
+    /// Drops the keys beyond [`STEP_BYTES`], and returns whether there were any. A client would have to fetch the values for that.
+    fn cut_to_one_step(&self, keys: &mut Vec<Bytes>) -> Result<bool, Error> {
+        if self.node.is_client() {
+            return Ok(false);
+        }
+        let (view, before, mut bytes) = (self.node.view_with(Read::Local)?, keys.len(), 0);
+        keys.retain(|key| {
+            let fits = bytes < STEP_BYTES;
+            bytes += view.find(key).map_or(0, |found| found.value.len());
+            fits
+        });
+        Ok(keys.len() < before)
     }
 
     /// Creates the safety copy; none at a client, and at a node without a directory.
