@@ -206,8 +206,10 @@ fn only_later_deletions_that_are_forgotten_need_force() {
 #[test]
 fn a_deletion_without_room_for_its_copy_is_refused() {
     let dir = Scratch::new();
-    let Some(_small) = Mounted::new(dir.path().into(), "24m") else { return };
+    let Some(_small) = Mounted::new(dir.path().into(), "64m") else { return };
     let mut node = durable(&dir, &[]);
+    // A copy has six bytes for each of these. So it never fits, however much room the log has taken by then.
+    (0..7).for_each(|key| _ = node.set(&format!("other{key}"), &"\u{1}".repeat(1 << 20)));
     node.refuses("delete --prefix other", "--no-copy");
     assert_eq!(node.ask("get other"), "value stays");
     write(&mut node, &["delete --prefix other --no-copy"]);
