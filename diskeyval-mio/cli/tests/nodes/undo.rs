@@ -209,7 +209,7 @@ fn a_deletion_without_room_for_its_copy_is_refused() {
     let Some(_small) = Mounted::new(dir.path().into(), "64m") else { return };
     let mut node = durable(&dir, &[]);
     // A copy has six bytes for each of these. So it never fits, however much room the log has taken by then.
-    (0..7).for_each(|key| _ = node.set(&format!("other{key}"), &"\u{1}".repeat(1 << 20)));
+    (0..7).for_each(|key| node.set(&format!("other{key}"), &"\u{1}".repeat(1 << 20)));
     node.refuses("delete --prefix other", "--no-copy");
     assert_eq!(node.ask("get other"), "value stays");
     write(&mut node, &["delete --prefix other --no-copy"]);

@@ -107,7 +107,7 @@ fn a_deletion_takes_large_values_in_several_steps() {
     let store = Store::start();
     for (keys, steps) in [(64, 1), (65, 2)] {
         let set = |key: usize| store.node.set(format!("k/{key}"), vec![0; 1 << 20]).expect("a write");
-        let last = (0..keys).map(set).last().expect("a key").revision;
+        let last = (0..keys).map(|key| set(key).revision).max().expect("a key");
         assert_eq!(store.ctl(&["delete", "--prefix", "k/"])[0], format!("ok {} {keys}\n", last + steps));
     }
 }
