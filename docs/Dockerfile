@@ -1,6 +1,6 @@
 # In a clone: docker build --file docs/Dockerfile --tag diskeyval .
 # The base image needs a glibc that is no older than that of the Rust image, and `sh` and `find`.
-ARG RUST_IMAGE=rust:1.95-bookworm
+ARG RUST_IMAGE=rust:1.100-bookworm
 ARG BASE_IMAGE=debian:bookworm-slim
 
 FROM $RUST_IMAGE AS build

@@ -16,7 +16,7 @@ concurrency:
 
 env:
   # The `rust-version` of Cargo.toml. A later clippy has more lints, and warnings are errors.
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
   CARGO_INCREMENTAL: "0"
 
 jobs:

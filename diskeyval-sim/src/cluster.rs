@@ -316,8 +316,8 @@ impl<'w> World<'w> {
 
     fn hash_event(&mut self, kind: u64, one: u64, other: u64) {
         let mut bytes = [0; 32];
-        for (chunk, word) in bytes.chunks_exact_mut(8).zip([self.now.0, kind, one, other]) {
-            chunk.copy_from_slice(&word.to_le_bytes());
+        for (chunk, word) in bytes.as_chunks_mut().0.iter_mut().zip([self.now.0, kind, one, other]) {
+            *chunk = word.to_le_bytes();
         }
         self.hash.update(&bytes);
     }

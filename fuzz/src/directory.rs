@@ -119,7 +119,7 @@ fn spoil(bytes: &mut Vec<u8>, chance: &mut Unstructured<'_>) -> Result<()> {
 fn seal(bytes: &mut [u8]) {
     let starts = |bytes: &[u8], magic: &[u8]| bytes.starts_with(magic);
     if starts(bytes, b"dkvsuper") || starts(bytes.get(BLOCK..).unwrap_or_default(), b"dkvsuper") {
-        for (nth, slot) in (0..).zip(bytes.chunks_exact_mut(BLOCK)) {
+        for (nth, slot) in (0..).zip(bytes.as_chunks_mut::<BLOCK>().0) {
             seal_slot(slot, nth);
         }
     } else if starts(bytes, b"dkvsnaps") {
@@ -235,7 +235,7 @@ fn name_anew(files: &mut Files, chance: &mut Unstructured<'_>) -> Result<()> {
     };
     file.resize(2 * BLOCK, 0);
     let last = if chance.ratio(1u8, 4u8)? { 1 } else { 2 };
-    for (nth, slot) in (0..).zip(file.chunks_exact_mut(BLOCK)).take(last) {
+    for (nth, slot) in (0..).zip(file.as_chunks_mut::<BLOCK>().0).take(last) {
         slot.fill(0);
         slot[..16].copy_from_slice(&[b"dkvsuper", &[1, 0, mark, 0, 0, 0, 0, 0][..]].concat());
         let len = u32::try_from(body.len()).unwrap_or(0);

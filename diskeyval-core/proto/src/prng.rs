@@ -17,9 +17,7 @@ impl Seed {
     pub fn from_u64(number: u64) -> Seed {
         let mut state = number;
         let mut bytes = [0; 32];
-        for chunk in bytes.chunks_exact_mut(8) {
-            chunk.copy_from_slice(&split_mix(&mut state).to_le_bytes());
-        }
+        bytes.as_chunks_mut().0.fill_with(|| split_mix(&mut state).to_le_bytes());
         Seed(bytes)
     }
 }
@@ -35,10 +33,8 @@ pub(crate) struct Prng {
 impl Prng {
     pub(crate) fn new(seed: Seed) -> Prng {
         let mut state = [0u64; 4];
-        for (word, chunk) in state.iter_mut().zip(seed.0.chunks_exact(8)) {
-            for (shift, byte) in chunk.iter().enumerate() {
-                *word |= u64::from(*byte) << (8 * shift);
-            }
+        for (word, chunk) in state.iter_mut().zip(seed.0.as_chunks().0) {
+            *word = u64::from_le_bytes(*chunk);
         }
         if state == [0; 4] {
             // The generator could never leave this state.
@@ -50,7 +46,7 @@ impl Prng {
     /// Returns a separate generator.
     pub(crate) fn fork(&mut self) -> Prng {
         let mut seed = [0; 32];
-        seed.chunks_exact_mut(8).for_each(|chunk| chunk.copy_from_slice(&self.next_u64().to_le_bytes()));
+        seed.as_chunks_mut().0.fill_with(|| self.next_u64().to_le_bytes());
         Prng { fixed: self.fixed, ..Prng::new(Seed(seed)) }
     }
 

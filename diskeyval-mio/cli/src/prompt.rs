@@ -83,7 +83,8 @@ pub(crate) fn serve<T: Target>(
             other => other.map(drop),
         };
         if let Err(failure) = done {
-            failure.report();
+            // The prompt goes on after a failure.
+            _ = failure.report();
         }
     }
     Ok(())

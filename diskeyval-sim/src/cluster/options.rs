@@ -134,7 +134,7 @@ fn complete(mut config: Config, setting: &Setting, variants: &Variants, node: us
         .collect();
     let mut persistence = Persistence::in_dir("disk");
     persistence.compact_every = setting.compact_every;
-    config.persistence = Some(persistence).filter(|_| !setting.memory);
+    config.persistence = (!setting.memory).then_some(persistence);
     let mut settings = config.validate().expect("a setting that was checked");
     if variants.applies_later {
         settings.apply_later();

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use diskeyval_proto::internal::appended_key;
 use diskeyval_proto::{BatchResult, Error, IntoBytes, OpResult, Outcome, Refusal};
+use postcard::{DecodeError, DeserializerError, SerializerError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -149,7 +150,12 @@ impl From<Outcome> for Swap {
 /// [`Refusal::Codec`] if the value cannot be serialized.
 #[doc(alias = "serialize")]
 pub fn encode<T: Serialize>(value: &T) -> Result<Bytes, Error> {
-    postcard::to_allocvec(value).map(Bytes::from).map_err(codec)
+    postcard::to_vec(value).map(Bytes::from).map_err(|error| match error {
+        SerializerError::SeqLengthUnknown => {
+            codec("postcard needs the length of each list and map beforehand")
+        }
+        _ => codec("its `Serialize` has failed"),
+    })
 }
 
 /// Deserializes a value that [`encode`] has written.
@@ -158,15 +164,29 @@ pub fn encode<T: Serialize>(value: &T) -> Result<Bytes, Error> {
 /// [`Refusal::Codec`] if the bytes are not exactly one `T`.
 #[doc(alias = "deserialize")]
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    match postcard::take_from_bytes(bytes).map_err(codec)? {
+    match postcard::take_from_bytes(bytes).map_err(|error| codec(in_words(&error)))? {
         (value, []) => Ok(value),
         // Most likely a value of another type that begins in the same way.
-        (_, rest) => Err(Refusal::Codec { why: format!("{} bytes are left over", rest.len()) }.into()),
+        (_, rest) => Err(codec(&format!("{} bytes are left over", rest.len()))),
     }
 }
 
-fn codec(error: postcard::Error) -> Error {
-    Refusal::Codec { why: error.to_string() }.into()
+fn codec(why: &str) -> Error {
+    Refusal::Codec { why: why.into() }.into()
+}
+
+/// Describes why bytes are not a value. The messages of postcard are only the names of its variants, and
+/// quote the value if any crate of the program turns on its feature `custom-errors`.
+fn in_words<P, F>(error: &DeserializerError<P, F>) -> &'static str {
+    match error {
+        DeserializerError::Decode(DecodeError::Pop(_)) => "the bytes end too early",
+        DeserializerError::UnsupportedDeserAny
+        | DeserializerError::UnsupportedDeserIdent
+        | DeserializerError::UnsupportedDeserIgnoredAny => {
+            "the type needs the names or kinds of its fields, which postcard does not store"
+        }
+        _ => "the bytes are not valid for this type",
+    }
 }
 
 #[cfg(test)]
@@ -186,8 +206,8 @@ mod tests {
     #[test]
     fn missing_and_extra_bytes_are_an_error() {
         let bytes = encode(&(1u8, 2u8)).expect("it can be written");
-        assert!(matches!(decode::<u8>(&bytes), Err(Error::Refused(Refusal::Codec { .. }))));
-        assert!(matches!(decode::<(u8, u8, u8)>(&bytes), Err(Error::Refused(Refusal::Codec { .. }))));
+        assert_eq!(decode::<u8>(&bytes), Err(codec("1 bytes are left over")));
+        assert_eq!(decode::<(u8, u8, u8)>(&bytes), Err(codec("the bytes end too early")));
     }
 
     #[test]

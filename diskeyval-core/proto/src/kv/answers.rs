@@ -172,13 +172,13 @@ fn answer_hash(session: u64, seq: u64, result: &WriteResult) -> u128 {
         // As below, for the encoding of this one result.
         WriteResult::OneSet(revision) => (6, *revision, xxh3_64(&[1, 1])),
         WriteResult::Batch(result) => {
-            let results = postcard::to_allocvec(&result.results).unwrap_or_default();
+            let results = postcard::to_vec(&result.results).unwrap_or_default();
             (5 + u64::from(result.applied), result.revision, xxh3_64(&results))
         }
     };
     let mut bytes = [0; 40];
-    for (chunk, field) in bytes.chunks_exact_mut(8).zip([session, seq, kind, revision, detail]) {
-        chunk.copy_from_slice(&u64::to_le_bytes(field));
+    for (chunk, field) in bytes.as_chunks_mut().0.iter_mut().zip([session, seq, kind, revision, detail]) {
+        *chunk = u64::to_le_bytes(field);
     }
     xxh3_128(&bytes)
 }
@@ -193,6 +193,6 @@ mod tests {
         let short = WriteResult::OneSet(7);
         let long = WriteResult::Batch(short.clone().into_batch().expect("a batch").into());
         assert_eq!(answer_hash(1, 2, &short), answer_hash(1, 2, &long));
-        assert_eq!(postcard::from_bytes(&postcard::to_allocvec(&long).expect("bytes")), Ok(short));
+        assert_eq!(postcard::from_bytes(&postcard::to_vec(&long).expect("bytes")), Ok(short));
     }
 }

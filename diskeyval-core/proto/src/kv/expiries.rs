@@ -516,8 +516,8 @@ fn key_hash(key: &[u8], expiry: KeyExpiry) -> u128 {
 fn lease_hash(id: LeaseId, lease: &Lease) -> u128 {
     let mut bytes = [0; 32];
     let fields = [id.0, lease.ttl, lease.ends_at, lease.keys.into()];
-    for (chunk, field) in bytes.chunks_exact_mut(8).zip(fields) {
-        chunk.copy_from_slice(&field.to_le_bytes());
+    for (chunk, field) in bytes.as_chunks_mut().0.iter_mut().zip(fields) {
+        *chunk = field.to_le_bytes();
     }
     // A lease without an owner must hash as in the releases that had no owners.
     let owner = if lease.owner == 0 { 0 } else { xxh3_128_with_seed(&lease.owner.to_le_bytes(), id.0) };

@@ -70,7 +70,7 @@ struct Members {
 
 impl From<Membership> for Members {
     fn from(members: Membership) -> Members {
-        let hash = postcard::to_allocvec(&members).map_or(0, |bytes| xxh3_128(&bytes));
+        let hash = postcard::to_vec(&members).map_or(0, |bytes| xxh3_128(&bytes));
         Members { members, hash }
     }
 }

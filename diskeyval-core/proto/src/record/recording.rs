@@ -106,7 +106,9 @@ impl FlightRecording {
         }
         match postcard::from_bytes::<FlightRecording>(&plain) {
             Ok(recording) if recording.is_valid() => Ok(recording),
-            Err(postcard::Error::DeserializeUnexpectedEnd) => Err(unpacker.too_short()),
+            Err(postcard::DeserializerError::Decode(postcard::DecodeError::Pop(_))) => {
+                Err(unpacker.too_short())
+            }
             _ => Err(BadRecording::content()),
         }
     }

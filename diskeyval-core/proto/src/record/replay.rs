@@ -65,7 +65,7 @@ impl Records<'_> {
                     self.used = self.plain.len() - rest.len();
                     return Ok(Some(record));
                 }
-                Err(postcard::Error::DeserializeUnexpectedEnd) => {}
+                Err(postcard::DeserializerError::Decode(postcard::DecodeError::Pop(_))) => {}
                 Err(_) => return Err(BadRecording::content()),
             }
             if let Some(block) = self.unpacker.next()? {

@@ -299,7 +299,7 @@ fn a_script_brings_a_node_to_where_the_recorded_one_was() {
         let mut replay = open(&file).expect("a recording");
         let mut former = None;
         while replay.step() == Ok(Step::Matches) {
-            let now = Some(shape(replay.engine())).filter(|_| replay.engine().is_member());
+            let now = replay.engine().is_member().then(|| shape(replay.engine()));
             if core::mem::replace(&mut former, now).is_none_or(|former| Some(former) == now) {
                 continue;
             }

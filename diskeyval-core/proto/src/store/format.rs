@@ -324,11 +324,11 @@ fn encode_record(record: &Written, small: &mut BytesMut, parts: &mut Vec<Bytes>)
             }
             return;
         }
-        Written::Head(head) => (HEAD, postcard::to_allocvec(head)),
-        Written::Ballot { term, vote } => (BALLOT, postcard::to_allocvec(&(term, vote))),
-        Written::Truncate { after } => (TRUNCATE, postcard::to_allocvec(after)),
+        Written::Head(head) => (HEAD, postcard::to_vec(head)),
+        Written::Ballot { term, vote } => (BALLOT, postcard::to_vec(&(term, vote))),
+        Written::Truncate { after } => (TRUNCATE, postcard::to_vec(after)),
         Written::Seal => (SEAL, Ok(Vec::new())),
-        Written::Base { last } => (BASE, postcard::to_allocvec(last)),
+        Written::Base { last } => (BASE, postcard::to_vec(last)),
     };
     // Serialization to memory cannot fail for these types.
     let payload = payload.unwrap_or_default();

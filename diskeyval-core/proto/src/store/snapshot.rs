@@ -93,7 +93,7 @@ impl Writer {
 
     /// Returns the operation that writes the first chunk.
     pub(super) fn begin(&mut self, head: &Head) -> DiskOp {
-        self.write(postcard::to_allocvec(head).unwrap_or_default().into(), false)
+        self.write(postcard::to_vec(head).unwrap_or_default().into(), false)
     }
 
     /// Returns the operation that writes the next chunk. The last chunk has no body.
@@ -220,7 +220,7 @@ mod tests {
             let parts = chunk(SALT, 7, bytes.len() as u64, body, is_last);
             bytes.extend(parts.concat());
         };
-        push(postcard::to_allocvec(&head).expect("memory").into(), false);
+        push(postcard::to_vec(&head).expect("memory").into(), false);
         for (nth, len) in bodies.iter().enumerate() {
             push(Bytes::from(alloc::vec![u8::try_from(nth).expect("few"); *len]), false);
         }

@@ -142,7 +142,7 @@ impl Names {
     pub(super) fn encode(&self, slot: u64) -> Bytes {
         let mut bytes = BytesMut::with_capacity(SLOT);
         // Serialization to memory cannot fail for these types.
-        let body = postcard::to_allocvec(self).unwrap_or_default();
+        let body = postcard::to_vec(self).unwrap_or_default();
         bytes.put_slice(&MAGIC);
         bytes.put_u16_le(self.format);
         bytes.put_u16_le(self.mark.code());

@@ -347,7 +347,7 @@ pub(crate) struct Packed<T> {
 
 impl<T: Serialize + DeserializeOwned> Packed<T> {
     pub(crate) fn of(list: &[T]) -> Packed<T> {
-        let bytes = postcard::to_allocvec(list).expect("memory is the only limit");
+        let bytes = postcard::to_vec(list).expect("memory is the only limit");
         Packed { bytes: bytes.into(), of: PhantomData }
     }
 

@@ -422,7 +422,7 @@ mod tests {
     #[test]
     fn replies_after_the_unused_ones_keep_their_numbers() {
         use crate::transport::{ClientReply, Packed};
-        let number = |reply| postcard::to_allocvec::<ClientReply>(&reply).expect("memory")[0];
+        let number = |reply| postcard::to_vec::<ClientReply>(&reply).expect("memory")[0];
         let keys = ClientReply::Keys { revision: 1, keys: Packed::of(&[]) };
         assert_eq!([keys, ClientReply::Status(Packed::of(&[]))].map(number), [5, 7]);
     }
@@ -532,7 +532,7 @@ mod tests {
 
     #[test]
     fn only_replies_show_that_a_peer_reads() {
-        let is_reply = |head: Head| Frame::is_reply(&postcard::to_allocvec(&head).expect("memory"));
+        let is_reply = |head: Head| Frame::is_reply(&postcard::to_vec(&head).expect("memory"));
         let (term, last) = (crate::types::Term(1), EntryId::default());
         let request =
             crate::raft::VoteRequest { term, pre: true, last, handed_over: false, configuration: last };

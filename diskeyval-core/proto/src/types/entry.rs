@@ -11,6 +11,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::convert::Infallible;
 use core::fmt;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -377,7 +378,9 @@ pub(crate) fn write_head<T: Serialize>(bytes: &mut BytesMut, value: &T) {
     struct Tail<'b>(&'b mut BytesMut);
     impl postcard::ser_flavors::Flavor for Tail<'_> {
         type Output = ();
-        fn try_extend(&mut self, data: &[u8]) -> postcard::Result<()> {
+        type PushError = Infallible;
+        type FinalizeError = Infallible;
+        fn try_extend(&mut self, data: &[u8]) -> Result<(), Infallible> {
             match data {
                 // Most numbers have one byte, which is not worth a call of `memcpy`.
                 [byte] => self.0.extend_from_slice(&[*byte]),
@@ -385,11 +388,11 @@ pub(crate) fn write_head<T: Serialize>(bytes: &mut BytesMut, value: &T) {
             }
             Ok(())
         }
-        fn try_push(&mut self, data: u8) -> postcard::Result<()> {
+        fn try_push(&mut self, data: u8) -> Result<(), Infallible> {
             self.0.extend_from_slice(&[data]);
             Ok(())
         }
-        fn finalize(self) -> postcard::Result<()> {
+        fn finalize(self) -> Result<(), Infallible> {
             Ok(())
         }
     }

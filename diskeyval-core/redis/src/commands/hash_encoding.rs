@@ -70,7 +70,7 @@ fn rank(field: &[u8]) -> u64 {
 }
 
 fn encoded(value: &impl serde::Serialize) -> Vec<u8> {
-    postcard::to_extend(value, Vec::with_capacity(64)).expect("memory is the only limit")
+    postcard::serialize_with_flavor(value, Vec::with_capacity(64)).expect("memory is the only limit")
 }
 
 fn size_bytes(size: usize) -> [u8; SIZE] {

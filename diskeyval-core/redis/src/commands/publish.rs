@@ -62,7 +62,7 @@ impl Message {
 }
 
 pub(super) fn publish(words: &[Bytes], shared: &mut Shared, ops: &mut Vec<Op>) -> Result<WritePlan, Failure> {
-    let value = postcard::to_allocvec(&(&words[1], &words[2])).expect("memory is the only limit");
+    let value = postcard::to_vec(&(&words[1], &words[2])).expect("memory is the only limit");
     shared.settings.limits().check(words[1].len(), value.len())?;
     let mut count = shared.subscribers.channels.get(&words[1]).map_or(0, |clients| clients.len());
     for (pattern, clients) in shared.subscribers.candidates(&words[1]) {

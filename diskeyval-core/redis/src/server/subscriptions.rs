@@ -248,7 +248,7 @@ impl Server {
     fn change(&mut self, id: ClientId, mut changes: Changes, at_once: usize) -> Reply {
         let Some(connection) = self.connections.get_mut(&id) else { return Reply::Null };
         let (session, mut replies) = (&mut connection.session, Vec::new());
-        let mut subscribers = Some(&mut self.shared.subscribers).filter(|_| !session.endpoints.is_sentinel);
+        let mut subscribers = (!session.endpoints.is_sentinel).then_some(&mut self.shared.subscribers);
         for mut subscription in changes.subscriptions.by_ref().take(at_once) {
             let (bytes, patterns) = (bytes_of(&subscription), usize::from(subscription.is_pattern));
             if let Some(since) = changes.since {

@@ -60,7 +60,7 @@ pub(super) fn max_note_len(events: usize) -> usize {
 /// Returns the note of events, each with the place of its operation.
 pub(super) fn note(events: impl Iterator<Item = (usize, Event)>) -> Bytes {
     let write = |note, (place, event)| {
-        postcard::to_extend(&(place, event as u8), note).expect("memory is the only limit")
+        postcard::serialize_with_flavor(&(place, event as u8), note).expect("memory is the only limit")
     };
     events.fold(alloc::vec![VERSION], write).into()
 }

@@ -73,7 +73,7 @@ fn repeated(value: &ast::Value<'_>, text: &str) -> Option<(String, [usize; 2])> 
         ast::Value::Array(list) => return list.elements.iter().find_map(|item| repeated(item, text)),
         _ => return None,
     };
-    let line = |option: &ast::ObjectProp<'_>| text[..option.range.start].matches('\n').count() + 1;
+    let line = |option: &ast::ObjectProp<'_>| text[..option.range().start].matches('\n').count() + 1;
     let mut seen = BTreeMap::new();
     options.iter().find_map(|option| {
         let name = option.name.as_str();

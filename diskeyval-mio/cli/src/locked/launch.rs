@@ -90,7 +90,7 @@ fn wait_for_parent(parent: &OsString) -> io::Result<()> {
 fn execute_ignoring_sigpipe(program: &OsString, args: &[OsString]) -> io::Result<Infallible> {
     let words = [program].into_iter().chain(args).map(|word| CString::new(word.as_bytes()));
     let words = words.collect::<Result<Vec<_>, _>>()?;
-    Ok(nix::unistd::execvp(&words[0], &words)?)
+    nix::unistd::execvp(&words[0], &words).map_err(io::Error::from)
 }
 
 fn this_program() -> io::Result<PathBuf> {

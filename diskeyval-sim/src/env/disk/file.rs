@@ -341,7 +341,7 @@ mod tests {
         assert_eq!(file.pending(), 4);
         assert_eq!(file.read(SECTOR as u64 - 1, 3), b"bcc");
         let found = after_power_loss(&file);
-        for old in [b'a', b'b'] {
+        for old in *b"ab" {
             for middle in [0, b'b', b'c'] {
                 for new in [0, b'c'] {
                     assert!(found.contains([old, middle, new, 0].as_slice()), "{old} {middle} {new}");

@@ -255,13 +255,13 @@ fn in_cluster(bed: &Bed, harm: Harm) -> Result<&'static str, String> {
         }
     }
     let is_out: Vec<bool> = trio.nodes.iter().map(|node| node.is_out()).collect();
-    for node in 0..NODES {
-        let told = trio.nodes[node].events.iter().find_map(|event| match event {
+    for (place, node) in trio.nodes.iter().enumerate() {
+        let told = node.events.iter().find_map(|event| match event {
             Event::Damaged(damage) if !harm.is_named_by(damage.file, bed) => Some(damage.to_string()),
             _ => None,
         });
         if let Some(told) = told {
-            return Err(format!("D2: n{} names another file: {told}", node + 1));
+            return Err(format!("D2: n{} names another file: {told}", place + 1));
         }
     }
     if is_out.iter().filter(|is_out| **is_out).count() > 1 {

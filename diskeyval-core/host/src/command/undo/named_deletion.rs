@@ -40,7 +40,7 @@ impl Undo<'_> {
         let mut copy = self.later_copies().find(|copy| copy.after < self.until)?;
         let (mut keys, mut end) = (BTreeMap::new(), None);
         while let Some(page) = copy.next_page(since_1970()).ok()? {
-            end = Some(page.revision).filter(|_| !page.is_open);
+            end = (!page.is_open).then_some(page.revision);
             for (key, ..) in page.pairs {
                 // Unless a later page has a doubtful key, a program has deleted it.
                 if page.is_doubtful {

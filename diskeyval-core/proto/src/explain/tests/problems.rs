@@ -259,7 +259,7 @@ fn the_supplement_gives_a_client_the_problems_of_its_node() {
     place(&mut status, &["a", "b", "a"]);
     discovery(&mut status).other_cluster = Some("there are two".into());
     status.latencies.slow.fsync = Some(LONG);
-    let bytes = postcard::to_allocvec(&StatusSupplement::of(&status)).expect("bytes");
+    let bytes = postcard::to_vec(&StatusSupplement::of(&status)).expect("bytes");
     let supplement: StatusSupplement = postcard::from_bytes(&bytes).expect("a supplement");
     assert_eq!(kinds(&supplement.add_to(node(1))), ["two_clusters", "slow_disk", "majority_in_zone"]);
 }

@@ -111,7 +111,9 @@ impl Verifier {
                     self.skipped = (len - self.held.len()) as u64;
                     self.next_item()
                 }
-                Err(postcard::Error::DeserializeUnexpectedEnd) if self.wanted < len => {
+                Err(postcard::DeserializerError::Decode(postcard::DecodeError::Pop(_)))
+                    if self.wanted < len =>
+                {
                     self.wanted = len.min(self.wanted.saturating_mul(2));
                     return Ok(true);
                 }

@@ -35,7 +35,7 @@ impl Patch {
             let step = (run.from - read, run.len, &value[run.to + run.len..end]);
             read = run.from + run.len;
             if step != (0, 0, &[][..]) {
-                patch = postcard::to_extend(&step, patch).expect("memory is the only limit");
+                postcard::serialize_with_flavor(&step, &mut patch).expect("memory is the only limit");
             }
         }
         Patch(patch.into())
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn a_patch_that_keeps_more_than_there_is_takes_no_memory() {
-        let patch = Patch(postcard::to_allocvec(&(0_u32, u32::MAX, &b""[..])).expect("bytes").into());
+        let patch = Patch(postcard::to_vec(&(0_u32, u32::MAX, &b""[..])).expect("bytes").into());
         assert_eq!(patch.apply(b"short"), None);
     }
 }

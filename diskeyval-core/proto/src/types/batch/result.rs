@@ -189,8 +189,8 @@ mod tests {
             Outcome::Swapped { revision: 2 },
             Outcome::Mismatch { revision: 3, actual: 9 },
         ] {
-            let before = postcard::to_allocvec(&outcome).expect("bytes");
-            let stored = postcard::to_allocvec(&WriteResult::Command(outcome)).expect("bytes");
+            let before = postcard::to_vec(&outcome).expect("bytes");
+            let stored = postcard::to_vec(&WriteResult::Command(outcome)).expect("bytes");
             assert_eq!(stored, before);
             assert_eq!(postcard::from_bytes(&before), Ok(WriteResult::Command(outcome)));
         }

@@ -92,7 +92,7 @@ proptest! {
         damage.into_iter().for_each(|(place, byte)| *place.get_mut(&mut value[MARK.len()..]) = byte);
         if let Ok(hash) = Hash::parse(Some(value.into())) {
             let pairs = numbered(200);
-            let changes: Vec<_> = pairs.iter().map(|(field, value)| (field, Some(value).filter(|_| field.len() != 3))).collect();
+            let changes: Vec<_> = pairs.iter().map(|(field, value)| (field, (field.len() != 3).then_some(value))).collect();
             let (edited, _) = hash.clone().edit(&changes, usize::MAX);
             prop_assert!(is_hash(&edited.into_value(&hash.stored)) && hash.scan(77, 1000).0.len() <= hash.stored.len());
         }

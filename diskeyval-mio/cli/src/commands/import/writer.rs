@@ -104,7 +104,8 @@ impl<'t> Writer<'t> {
             (Some(answer), _) => Ok(format!("unknown: only {are_written}: repeat the import ({answer})")),
             (None, Err(failure)) if written == 0 => Err(failure),
             (None, Err(failure)) => {
-                failure.report();
+                // The exit code is that of the answer.
+                _ = failure.report();
                 Ok(format!("unknown: only {are_written}: repeat the import"))
             }
             (None, Ok(())) if self.too_large > 0 && written == 0 => Ok(TOO_LARGE.into()),

@@ -69,11 +69,11 @@ pub(super) enum Message {
 impl Message {
     pub(super) fn to_frame(&self) -> Vec<u8> {
         let body = match self {
-            Message::Hello(hello) => postcard::to_allocvec(&(0_u32, hello)),
-            Message::Welcome(hello) => postcard::to_allocvec(&(1_u32, VERSION, hello)),
-            Message::Confirm => postcard::to_allocvec(&2_u32),
-            Message::Goodbye(reason) => postcard::to_allocvec(&(3_u32, reason)),
-            Message::Other => postcard::to_allocvec(&4_u32),
+            Message::Hello(hello) => postcard::to_vec(&(0_u32, hello)),
+            Message::Welcome(hello) => postcard::to_vec(&(1_u32, VERSION, hello)),
+            Message::Confirm => postcard::to_vec(&2_u32),
+            Message::Goodbye(reason) => postcard::to_vec(&(3_u32, reason)),
+            Message::Other => postcard::to_vec(&4_u32),
         };
         let body = body.expect("it can be written");
         [&u32::try_from(body.len()).expect("short").to_le_bytes(), &body[..]].concat()

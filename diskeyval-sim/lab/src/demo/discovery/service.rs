@@ -47,7 +47,7 @@ fn write_and_read(node: &Node, client: u64, pause: Duration) {
     let print = |operation: &Operation| {
         print(&Note::Operation(lines::to_line(&Record::Operation(operation.clone()))))
     };
-    for nth in 0.. {
+    for nth in 0..u64::MAX {
         let operation = begin(client, nth);
         print(&operation);
         print(&perform(node, operation));

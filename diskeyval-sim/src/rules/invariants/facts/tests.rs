@@ -550,8 +550,8 @@ fn s11_states_are_equal_at_equal_indexes_and_are_compared() {
     script.facts.applied(0, 2, 7, &mut script.findings);
     script.facts.applied(1, 1, 8, &mut script.findings);
     script = script.legal();
-    for node in 0..2 {
-        script.facts.nodes[node].vitals.applied = Index(2);
+    for node in &mut script.facts.nodes[..2] {
+        node.vitals.applied = Index(2);
     }
     script.facts.finished(&mut script.findings);
     script.breaks("S11");
