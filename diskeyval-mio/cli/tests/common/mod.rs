@@ -69,13 +69,14 @@ pub(crate) fn with_defaults() -> Command {
 }
 
 /// Returns the command with a cap on its heap and stacks, beyond which it aborts. Only Linux enforces the cap.
-///
-/// The cap counts reserved memory, too, so the smallest useful one is about 32 MiB.
 pub(crate) fn with_memory_cap(mebibytes: u64) -> Command {
     let cap =
         if cfg!(target_os = "linux") { format!("ulimit -d {} && ", mebibytes << 10) } else { String::new() };
     let mut command = Command::new("sh");
     command.args(["-c", &format!(r#"ulimit -c 0 && {cap}exec "$0" "$@""#), env!("CARGO_BIN_EXE_diskeyval")]);
+    // The cap counts pages that are writable, also if they are never touched. By default, the allocator maps
+    // several times what it uses.
+    command.env("MIMALLOC_ARENA_EAGER_COMMIT", "0");
     command
 }
 
