@@ -71,7 +71,9 @@ class Build:
         commands = [artifact for artifact in artifacts if artifact["target"]["name"] == "diskeyval" and artifact["target"]["kind"] == ["bin"]]
         self.command = commands[0]["executable"]
         self.tree = tree
-        self.options = ["--edition=2024", f"-Ldependency={Path(libraries['bytes']).parent}"]
+        # Cargo gives each crate a directory of its own.
+        directories = {Path(file).parent for artifact in artifacts if not artifact["executable"] for file in artifact["filenames"]}
+        self.options = ["--edition=2024", *(f"-Ldependency={directory}" for directory in sorted(directories))]
         self.options += [f"--extern={name}={file}" for name, file in libraries.items()]
 
     def compile(self, source: Path, *options: str) -> Path:

@@ -24,10 +24,13 @@ mod process {
         fn start(variables: &[(&str, &str)]) -> Service {
             let (address, dir) = (free_address(), tempfile::tempdir().expect("a directory"));
             let this = std::env::current_exe().expect("it runs");
-            let mut service = Command::new(this.with_file_name("../examples/axum_service"));
+            // Cargo names no path for examples, and does not promise how deep below them a test lies.
+            let mut places = this.ancestors().map(|above| above.join("examples/axum_service"));
+            let program = places.find(|place| place.exists()).expect("`cargo test` has built the examples");
+            let mut service = Command::new(program);
             service.envs(variables.iter().copied()).env("HTTP", address.to_string());
             let child = Process::start(service.current_dir(&dir).stderr(Stdio::null()));
-            Service { child: child.expect("`cargo test` has built the examples"), address, dir }
+            Service { child: child.expect("it starts"), address, dir }
         }
 
         /// Returns the status and the body of the answer.

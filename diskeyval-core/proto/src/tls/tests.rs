@@ -28,15 +28,19 @@ fn authority(name: &str, constraints: BasicConstraints) -> CertificateParams {
     params
 }
 
+/// Names the kind, since tests edit the bytes of its signatures.
+fn key() -> KeyPair {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key")
+}
+
 fn ca(name: &str) -> Ca {
     let params = authority(name, BasicConstraints::Unconstrained);
-    CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a CA")
+    CertifiedIssuer::self_signed(params, key()).expect("a CA")
 }
 
 /// Returns an intermediate of a CA.
 fn below(above: &Ca, name: &str, constraints: BasicConstraints) -> Ca {
-    let key = KeyPair::generate().expect("a key");
-    CertifiedIssuer::signed_by(authority(name, constraints), key, above).expect("a CA")
+    CertifiedIssuer::signed_by(authority(name, constraints), key(), above).expect("a CA")
 }
 
 /// Issues a certificate for the name after `spiffe://diskeyval/`, with some changes.
@@ -47,7 +51,7 @@ fn issue_with(ca: &Ca, name: &str, change: impl FnOnce(&mut CertificateParams)) 
     params.extended_key_usages =
         vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     change(&mut params);
-    let key = KeyPair::generate().expect("a key");
+    let key = key();
     let certificate = params.signed_by(&key, ca).expect("a certificate");
     Tls { cert: certificate.pem(), key: key.serialize_pem(), ca: ca.pem() }
 }

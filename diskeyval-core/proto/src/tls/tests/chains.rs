@@ -26,10 +26,6 @@ fn certified(
     }
 }
 
-fn key() -> KeyPair {
-    KeyPair::generate().expect("a key")
-}
-
 fn joined(certificates: &[&Ca]) -> String {
     certificates.iter().map(|one| one.pem()).collect()
 }

@@ -242,8 +242,9 @@ pub(super) fn dns(name: &str) -> SanType {
     SanType::DnsName(name.try_into().expect("ASCII"))
 }
 
+/// Names the kind, since the certificates that are made by hand state it.
 pub(super) fn new_key() -> KeyPair {
-    KeyPair::generate().expect("a key")
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("a key")
 }
 
 pub(super) fn secret(key: &KeyPair) -> Arc<dyn SigningKey> {
