@@ -31,8 +31,8 @@ use rustls::server::{NoServerSessionStorage, ParsedCertificate, ServerConfig, We
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{
-    CertificateError, CommonState, DigitallySignedStruct, DistinguishedName, Error, NoKeyLog, OtherError,
-    PeerIncompatible, RootCertStore, SignatureScheme,
+    CertificateError, CommonState, DigitallySignedStruct, DistinguishedName, Error, NamedGroup, NoKeyLog,
+    OtherError, PeerIncompatible, RootCertStore, SignatureScheme,
 };
 
 use crate::config::Tls;
@@ -214,10 +214,13 @@ impl Policy {
 #[cfg(any(feature = "ring", feature = "aws-lc-rs"))]
 pub fn provider() -> CryptoProvider {
     #[cfg(feature = "aws-lc-rs")]
-    let provider = rustls::crypto::aws_lc_rs::default_provider();
+    let mut provider = rustls::crypto::aws_lc_rs::default_provider();
     #[cfg(not(feature = "aws-lc-rs"))]
     #[allow(deprecated, reason = "later versions of rustls warn that ring has no post-quantum algorithms")]
-    let provider = rustls::crypto::ring::default_provider();
+    let mut provider = rustls::crypto::ring::default_provider();
+    // rustls prefers P-384, with which a handshake takes several times as long. Nodes with little processor
+    // time would not recover from a crowd of clients that reconnect.
+    provider.kx_groups.sort_by_key(|group| group.name() == NamedGroup::secp384r1);
     provider
 }
 

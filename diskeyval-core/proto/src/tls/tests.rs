@@ -634,3 +634,12 @@ fn a_policy_reports_when_its_certificates_expire() {
     assert_eq!(told.ca[0].name, "CN=ours");
     assert_eq!((&told.peers[0].name[..], told.peers[0].days_left), ("n2", 1));
 }
+
+#[test]
+fn x25519_is_preferred_and_peers_with_other_curves_are_served() {
+    let groups: Vec<_> = provider().kx_groups.iter().map(|group| group.name()).collect();
+    assert!(
+        groups.ends_with(&[NamedGroup::X25519, NamedGroup::secp256r1, NamedGroup::secp384r1]),
+        "{groups:?}"
+    );
+}
