@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 #![forbid(unsafe_code)]
 
+mod allocator;
 #[doc(hidden)]
 pub mod args;
 mod backup;
@@ -38,14 +39,9 @@ use std::process::ExitCode;
 
 use diskeyval_host::options::variables::Variables;
 use diskeyval_mio::raise_file_limit;
-use mimalloc::MiMalloc;
 
 use args::{Args, BackupCommand, LogLevel, Operation, Subcommand};
 use exit::Failure;
-
-/// That of glibc keeps the memory of deleted keys for ever, and is slower under load.
-#[global_allocator]
-static ALLOCATOR: MiMalloc = MiMalloc;
 
 /// Runs the command with the arguments of this process.
 #[doc(hidden)]
@@ -92,7 +88,9 @@ pub fn operate(command: Operation) -> Result<(), Failure> {
         log::silence_all_but_errors();
     }
     if let Operation::Node(_) | Operation::Dev(_) = command {
-        notices::start_queue().map_err(|error| Failure::failed(format!("cannot start a thread: {error}")))?;
+        notices::start_queue()
+            .and_then(|()| allocator::return_free_pages())
+            .map_err(|error| Failure::failed(format!("cannot start a thread: {error}")))?;
     }
     if let Operation::Node(_)
     | Operation::Ctl(_)

@@ -26,6 +26,8 @@ mod init;
 mod long_requests;
 mod machines;
 mod manual;
+#[cfg(target_os = "linux")]
+mod memory;
 mod mistakes;
 #[cfg(target_os = "linux")]
 mod names;
