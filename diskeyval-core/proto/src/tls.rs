@@ -218,9 +218,10 @@ pub fn provider() -> CryptoProvider {
     #[cfg(not(feature = "aws-lc-rs"))]
     #[allow(deprecated, reason = "later versions of rustls warn that ring has no post-quantum algorithms")]
     let mut provider = rustls::crypto::ring::default_provider();
-    // rustls prefers P-384, with which a handshake takes several times as long. Nodes with little processor
-    // time would not recover from a crowd of clients that reconnect.
-    provider.kx_groups.sort_by_key(|group| group.name() == NamedGroup::secp384r1);
+    // A server of rustls chooses P-384 whenever both ends have it, whatever their order. A handshake then
+    // takes several times as long, and nodes with little processor time do not recover from a crowd of
+    // clients that reconnect. TLS 1.3 requires P-256 of every peer.
+    provider.kx_groups.retain(|group| group.name() != NamedGroup::secp384r1);
     provider
 }
 

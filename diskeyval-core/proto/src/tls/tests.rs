@@ -636,10 +636,22 @@ fn a_policy_reports_when_its_certificates_expire() {
 }
 
 #[test]
-fn x25519_is_preferred_and_peers_with_other_curves_are_served() {
-    let groups: Vec<_> = provider().kx_groups.iter().map(|group| group.name()).collect();
-    assert!(
-        groups.ends_with(&[NamedGroup::X25519, NamedGroup::secp256r1, NamedGroup::secp384r1]),
-        "{groups:?}"
-    );
+fn a_peer_that_also_offers_p_384_gets_a_quicker_key_exchange() {
+    #[cfg(feature = "aws-lc-rs")]
+    use rustls::crypto::aws_lc_rs::kx_group;
+    #[cfg(not(feature = "aws-lc-rs"))]
+    use rustls::crypto::ring::kx_group;
+
+    let ca = ca("ca");
+    let ours = good(&ca, "b");
+    for quick in [kx_group::X25519, kx_group::SECP256R1] {
+        let wide = CryptoProvider { kx_groups: vec![kx_group::SECP384R1, quick], ..provider() };
+        let theirs =
+            Policy::from_pem_with_provider(&issue(&ca, "a"), &id("a"), wide.into()).expect("a policy");
+        for mut pair in [Pair::new(&theirs, &ours), Pair::new(&ours, &theirs)] {
+            assert_eq!(pair.run(), (Ok(()), Ok(())));
+            let group = pair.server.negotiated_key_exchange_group().expect("a group");
+            assert_eq!(group.name(), quick.name());
+        }
+    }
 }
