@@ -24,6 +24,7 @@ use crate::threads::Loans;
 
 /// What the driver's thread shares with all handles.
 pub(crate) struct Shared {
+    #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux waits for another poll"))]
     pub(crate) node: Arc<NodeShared>,
     pub(crate) hub: Arc<Hub>,
     pub(crate) loans: Loans,

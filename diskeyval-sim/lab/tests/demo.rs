@@ -5,13 +5,14 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Output};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::Duration;
 
 use diskeyval_checker::lines;
 use diskeyval_checker::report::check;
 use diskeyval_processes::Process;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
+#[cfg(target_os = "linux")]
+use rustix::process::{Pid, kill_process};
 use serde_json::Value;
 
 /// How long anything may take on a busy machine. No test waits for it to pass.
@@ -173,7 +174,7 @@ fn children_end_with_their_parent() {
     // They are nobody's children now, so their end can only be looked for.
     while let Some(pid) = children.iter().find(|pid| is_alive(**pid)) {
         assert!(std::time::Instant::now() < end, "{pid:?} is still there");
-        thread::yield_now();
+        std::thread::yield_now();
     }
 }
 
