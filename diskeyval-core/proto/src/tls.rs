@@ -31,8 +31,8 @@ use rustls::server::{NoServerSessionStorage, ParsedCertificate, ServerConfig, We
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{
-    CertificateError, CommonState, DigitallySignedStruct, DistinguishedName, Error, NamedGroup, NoKeyLog,
-    OtherError, PeerIncompatible, RootCertStore, SignatureScheme,
+    CertificateError, CommonState, DigitallySignedStruct, DistinguishedName, Error, NoKeyLog, OtherError,
+    PeerIncompatible, RootCertStore, SignatureScheme,
 };
 
 use crate::config::Tls;
@@ -221,7 +221,7 @@ pub fn provider() -> CryptoProvider {
     // A server of rustls chooses P-384 whenever both ends have it, whatever their order. A handshake then
     // takes several times as long, and nodes with little processor time do not recover from a crowd of
     // clients that reconnect. TLS 1.3 requires P-256 of every peer.
-    provider.kx_groups.retain(|group| group.name() != NamedGroup::secp384r1);
+    provider.kx_groups.retain(|group| group.name() != rustls::NamedGroup::secp384r1);
     provider
 }
 
