@@ -484,7 +484,7 @@ impl Transport {
                     return self.delivered.push_back(Delivery::Receiving(link.who.clone()));
                 }
                 Ok(None) => return,
-                Ok(Some(frame)) => self.receive_frame(conn, frame),
+                Ok(Some(body)) => self.receive_frame(conn, &body),
                 Err(why) => Err(why),
             };
             if let Err(why) = result {

@@ -167,7 +167,7 @@ impl History {
     }
 
     /// Removes the oldest updates, some more than necessary: it is cheaper to do that for many at once.
-    #[cold]
+    #[inline(never)]
     fn trim(&mut self) {
         let kept = self.max_bytes - self.max_bytes / 64;
         let last = self.updates.back().map(Kept::revision);
@@ -175,20 +175,21 @@ impl History {
         let mut count = 0;
         let mut last_small = None;
         for oldest in &self.updates {
-            if self.bytes <= kept || Some(oldest.revision()) == last {
+            let (revision, size) = (oldest.revision(), oldest.size());
+            if self.bytes <= kept || Some(revision) == last {
                 break;
             }
             match oldest {
                 Kept::Small(packed) => last_small = Some(packed),
-                Kept::Overwrite(_) => self.overwrite_bytes -= oldest.size(),
+                Kept::Overwrite(_) => self.overwrite_bytes -= size,
                 Kept::Large(_) | Kept::Lost(_) => {}
             }
-            self.bytes -= oldest.size();
+            self.bytes -= size;
             count += 1;
             if is(Mutant::HistoryForgetsSilently) {
                 continue;
             }
-            self.complete_after = oldest.revision();
+            self.complete_after = revision;
         }
         if let Some(packed) = last_small {
             self.chunks.free_before(packed);

@@ -3,10 +3,12 @@
 use alloc::string::ToString;
 use core::cmp::Ordering;
 
+use bytes::Bytes;
+
 use super::damaged::DAMAGED;
 use super::link::{Partner, Phase, check_hello};
 use super::service::Service;
-use super::wire::{self, Frame, Hello, VERSIONS};
+use super::wire::{self, Frame, Hello, Malformed, VERSIONS};
 use super::{ClientMessage, Delivery, Dial, MAX_BACK_OFF, PeerState, Transport};
 use crate::config::MAX_FRAME;
 use crate::fleet::names::Authenticity;
@@ -46,7 +48,31 @@ impl Transport {
         }
     }
 
-    pub(super) fn receive_frame(&mut self, conn: ConnId, frame: Frame) -> Result<(), CloseReason> {
+    /// Decodes a frame and acts on it. A decoded frame is large, so those that writes need are not passed from call to call.
+    pub(super) fn receive_frame(&mut self, conn: ConnId, body: &Bytes) -> Result<(), CloseReason> {
+        let Some(link) = self.links.get(&conn) else { return Ok(()) };
+        let partner = link.partner();
+        match Frame::parse(body) {
+            // A damaged node must not send any of these.
+            Ok(Frame::Raft(_) | Frame::Service(..)) if partner.is_some_and(|partner| partner.damaged) => {
+                return Err(CloseReason::OutOfPlace);
+            }
+            Ok(Frame::Raft(message)) if partner.is_some() => {
+                self.delivered.push_back(Delivery::Raft(link.who.clone(), message));
+            }
+            Ok(Frame::Service(service, payload)) if partner.is_some() => {
+                self.delivered.push_back(Delivery::Service(link.who.clone(), service, payload));
+            }
+            Ok(Frame::Ping) if partner.is_some() => {}
+            Ok(frame) => return self.receive_control_frame(conn, frame),
+            Err(Malformed) => return Err(CloseReason::Malformed),
+        }
+        Ok(())
+    }
+
+    /// Acts on a frame that begins or ends a link, or belongs to a probe.
+    #[inline(never)]
+    fn receive_control_frame(&mut self, conn: ConnId, frame: Frame) -> Result<(), CloseReason> {
         if let Frame::Hello(hello) | Frame::Welcome { hello, .. } = &frame
             && self.links.get(&conn).is_some_and(|link| link.who == hello.node)
             && self.refuse_copy(conn, hello)
@@ -58,7 +84,6 @@ impl Transport {
             self.idle = None;
         }
         if let Frame::Raft(message) = &frame
-            && !matches!(link.phase, Phase::Up(_))
             && is(Mutant::HeardBeforeHello)
         {
             self.delivered.push_back(Delivery::Raft(link.who.clone(), message.clone()));
@@ -66,17 +91,6 @@ impl Transport {
         }
         let by_provisional = |who: &NodeId| self.peers.get(who).is_none_or(|peer| peer.is_provisional);
         match (&link.phase, frame) {
-            // A damaged node must not send any of these.
-            (Phase::Up(partner), Frame::Raft(_) | Frame::Service(..)) if partner.damaged => {
-                return Err(CloseReason::OutOfPlace);
-            }
-            (Phase::Up(_), Frame::Raft(message)) => {
-                self.delivered.push_back(Delivery::Raft(link.who.clone(), message));
-            }
-            (Phase::Up(_), Frame::Service(service, payload)) => {
-                self.delivered.push_back(Delivery::Service(link.who.clone(), service, payload));
-            }
-            (Phase::Up(_), Frame::Ping) => {}
             (Phase::AwaitHello, Frame::Probe(probe)) => {
                 let from = link.who.clone();
                 self.answer_probe(conn, &from, probe);

@@ -220,8 +220,8 @@ impl Link {
         self.cutter.is_in_long_frame() && self.partner().is_some()
     }
 
-    /// Returns the next frame, if it is complete.
-    pub(super) fn next_frame(&mut self, now: Instant) -> Result<Option<Frame>, CloseReason> {
+    /// Returns the body of the next frame, if it is complete.
+    pub(super) fn next_frame(&mut self, now: Instant) -> Result<Option<Bytes>, CloseReason> {
         match self.cutter.next() {
             Ok(None) => Ok(None),
             Ok(Some(body)) => {
@@ -232,7 +232,7 @@ impl Link {
                 if self.unsent > 0 && Frame::is_reply(&body) {
                     self.has_moved(now);
                 }
-                Frame::parse(&body).map(Some).map_err(|_| CloseReason::Malformed)
+                Ok(Some(body))
             }
             Err(TooLarge { size, limit }) => Err(CloseReason::FrameTooLarge { size, limit }),
         }

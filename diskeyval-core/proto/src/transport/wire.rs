@@ -112,6 +112,7 @@ pub(crate) struct Malformed;
 
 impl Frame {
     /// Decodes the body of a frame, which may contain arbitrary bytes.
+    #[inline(always)]
     pub(crate) fn parse(body: &Bytes) -> Result<Frame, Malformed> {
         let (head, rest): (Head, &[u8]) = postcard::take_from_bytes(body).map_err(|_| Malformed)?;
         let frame = match head {

@@ -381,11 +381,7 @@ pub(crate) fn write_head<T: Serialize>(bytes: &mut BytesMut, value: &T) {
         type PushError = Infallible;
         type FinalizeError = Infallible;
         fn try_extend(&mut self, data: &[u8]) -> Result<(), Infallible> {
-            match data {
-                // Most numbers have one byte, which is not worth a call of `memcpy`.
-                [byte] => self.0.extend_from_slice(&[*byte]),
-                _ => self.0.extend_from_slice(data),
-            }
+            self.0.extend_from_slice(data);
             Ok(())
         }
         fn try_push(&mut self, data: u8) -> Result<(), Infallible> {
