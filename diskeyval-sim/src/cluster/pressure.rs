@@ -2,11 +2,12 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{DiskOp, Engine, Input};
+use diskeyval_core::{DiskOp, Engine, Input, Instant};
 use diskeyval_proto::internal::EngineExt;
 
 use super::{Due, Time, World};
 use crate::env::network::Uplink;
+use crate::rules::conduct::TIMEOUTS_OF_A_FALSE_ALARM;
 use crate::schedule::pressure::{SLICE, Shortages};
 
 /// A byte that is sent or received costs so much less than a byte of a copy, and a byte that is applied half of that. The limits of
@@ -49,6 +50,16 @@ impl World<'_> {
         self.fleet.is_under_pressure = is_on;
         *self.fleet.queues_end_at = self.network.last_arrival();
         (0..self.nodes.len()).for_each(|node| self.press(node));
+    }
+
+    /// Checks a decision of a node for V20. Patience grows only if the driver keeps deadlines, and not beyond the RPC timeout.
+    pub(super) fn check_patience(&mut self, node: usize, clock: Instant, decision: &str) {
+        let timeout = self.setting.election_timeout;
+        let has_room = timeout * TIMEOUTS_OF_A_FALSE_ALARM <= self.nodes[node].settings.rpc_timeout();
+        if self.variants.applies_later && has_room {
+            let has_learned = self.conduct.pressure.check_patience(node, clock, decision, timeout);
+            self.judge(has_learned);
+        }
     }
 
     /// Gives a node the shortages of its replica.

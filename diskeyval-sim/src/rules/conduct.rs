@@ -31,7 +31,7 @@ pub(crate) use intruders::{Intruder, Intruders};
 use leaders::Leaders;
 use pace::Pace;
 use pressure::Pressure;
-pub(crate) use pressure::{check_copied, has_state};
+pub(crate) use pressure::{TIMEOUTS_OF_A_FALSE_ALARM, check_copied, has_state};
 use promises::Votes;
 pub(crate) use promises::check_synced;
 use replicas::Replicas;

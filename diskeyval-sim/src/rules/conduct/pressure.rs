@@ -1,10 +1,11 @@
-//! V19, V22 and M4: a turn copies little, a new replica is sent little more than the data, and a node sends one state at a time.
+//! V19, V20, V22 and M4: a turn copies little, a leader learns from a false alarm, a new replica is sent little more than the data, and
+//! a node sends one state at a time.
 
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 use std::collections::BTreeSet;
 
-use diskeyval_core::{Answer, Error, Index, Limits, RaftRole, Refusal, Term};
+use diskeyval_core::{Answer, Error, Index, Instant, Limits, RaftRole, Refusal, Term};
 use diskeyval_proto::Record;
 use diskeyval_proto::inspect::{Claim, Word};
 
@@ -17,6 +18,9 @@ const SMALL_MESSAGES: usize = 8 << 10;
 
 /// Heartbeats, probes and reports are smaller than this, and do not count as data.
 const MIN_DATA: usize = 4 << 10;
+
+/// A leader that steps down twice within so many election timeouts was elected again at once.
+pub(crate) const TIMEOUTS_OF_A_FALSE_ALARM: u32 = 4;
 
 #[derive(Clone, Default)]
 pub(crate) struct Pressure {
@@ -37,6 +41,8 @@ struct Node {
     received: usize,
     /// The last entry of the latest state of which it has sent a part.
     sent: Index,
+    /// When it last stepped down after a silence of only one election timeout, by its own clock.
+    gave_up_at: Option<Instant>,
 }
 
 /// These are only measurements, so runs that differ in them alone are the same to the explorer.
@@ -75,6 +81,29 @@ impl Pressure {
             this.sent = this.sent.max(last.index);
         }
         Ok(())
+    }
+
+    /// Checks that a leader that gave up its quorum too early waits longer the next time. `decision` is any that a node has reported.
+    pub(crate) fn check_patience(
+        &mut self,
+        node: usize,
+        now: Instant,
+        decision: &str,
+        timeout: Duration,
+    ) -> Checked {
+        if !decision.ends_with(&format!("a majority of the voters for {} ms", timeout.as_millis())) {
+            return Ok(());
+        }
+        match self.nodes[node].gave_up_at.replace(now) {
+            Some(before) if now.since(before) <= timeout * TIMEOUTS_OF_A_FALSE_ALARM => {
+                let what = format!(
+                    "{} was elected again at once, and has waited no longer for its quorum than before",
+                    name(node)
+                );
+                Err(Violation::new("V20", what))
+            }
+            Some(_) | None => Ok(()),
+        }
     }
 
     pub(crate) fn call_failed(&mut self, at: Time) {
