@@ -73,6 +73,9 @@ pub(super) fn wait_until_done(world: &mut World<'_>) -> Result<(), Violation> {
             return Ok(());
         }
     }
+    if world.variants.has_ranges() && world.has_lost_old_member() {
+        return Ok(());
+    }
     let waits = world.program_waits_for().map(|what| format!("waits for {what}, and "));
     let (what, within) =
         (format!("the program {}is not finished", waits.unwrap_or_default()), world.now.since(began));
