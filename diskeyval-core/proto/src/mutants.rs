@@ -274,6 +274,7 @@ mutants! {
     // Batches, and the gate for them.
     BatchHalfDone, "batch-half-done", "B1", "A batch of which one operation does not match keeps the changes of the others.";
     UpgradeWithoutLearner, "upgrade-without-learner", "U1", "A leader appends entries that a learner with an older program does not understand.";
+    UpgradeBesideLeavingMember, "upgrade-beside-leaving-member", "U1", "A leader sends a new kind of entry to an older program that is being removed.";
     AnswersTheLatest, "answers-the-latest", "C1", "A repeated write of a client returns the result of its latest one.";
     OldNumberIsNew, "old-number-is-new", "C1", "A late copy of a client's write is applied, although the client has declared its number as ended.";
     UnknownSessionIsServed, "unknown-session-is-served", "C1", "A write of a client takes effect although its session has ended.";

@@ -12,7 +12,8 @@
 //! Every program that can link to this one understands the levels up to [`Level::SHARED`], so those pass at once.
 //!
 //! A membership change does not close the gate. The latest configuration counts, with both halves of a joint one: every log that has
-//! the new entry also has that configuration. A node that joins later falls under rule 2.
+//! the new entry also has that configuration. A node that joins later falls under rule 2. One that is being removed counts until
+//! its link is closed.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -89,6 +90,15 @@ impl Leader {
             } else if seat.bound.is_some() && !is_linked(seat) && !(is_known && has_majority) {
                 unlinked.push(seat.id.clone());
             }
+        }
+        // A node whose removal is not applied yet still gets every entry. Without a link it gets none, and no new link changes that.
+        let leaving =
+            self.followers.iter().filter(|(id, follower)| follower.linked && members.member(id).is_none());
+        for (id, _) in leaving.filter(|(id, _)| !common.speaks(id, level)) {
+            if is(Mutant::UpgradeBesideLeavingMember) {
+                continue;
+            }
+            old.push(id.clone());
         }
         if old.is_empty() && unlinked.is_empty() {
             Ok(())
