@@ -52,7 +52,7 @@ impl World<'_> {
         (0..self.nodes.len()).for_each(|node| self.press(node));
     }
 
-    /// Checks a decision of a node for V20. Patience grows only if the driver keeps deadlines, and not beyond the RPC timeout.
+    /// Shows a decision of a node to the rules. Patience grows only if the driver keeps deadlines, and not beyond the RPC timeout.
     pub(super) fn check_patience(&mut self, node: usize, clock: Instant, decision: &str) {
         let timeout = self.setting.election_timeout;
         let has_room = timeout * TIMEOUTS_OF_A_FALSE_ALARM <= self.nodes[node].settings.rpc_timeout();
