@@ -8,6 +8,7 @@ use super::outside::time_to_be_served;
 use super::{Bounds, await_answers, converge, explained, must, too_late, work_under_load};
 use crate::cluster::World;
 use crate::trace::observe::Violation;
+use crate::workload::procedures::ranges;
 
 pub(super) fn finish(world: &mut World<'_>, core: &[usize], bounds: &Bounds) -> Result<(), Violation> {
     // This passes through the log like any write, and changes nothing.
@@ -73,10 +74,12 @@ pub(super) fn wait_until_done(world: &mut World<'_>) -> Result<(), Violation> {
             return Ok(());
         }
     }
-    if world.variants.has_ranges() && world.has_lost_old_member() {
+    let waits = world.program_waits_for();
+    let waits_for_tally = waits.as_ref().is_some_and(|what| what.contains(ranges::ONLY_ADDS));
+    if world.variants.has_ranges() && world.has_lost_old_member() && !waits_for_tally {
         return Ok(());
     }
-    let waits = world.program_waits_for().map(|what| format!("waits for {what}, and "));
+    let waits = waits.map(|what| format!("waits for {what}, and "));
     let (what, within) =
         (format!("the program {}is not finished", waits.unwrap_or_default()), world.now.since(began));
     Err(match world.variants.is_of_user() {

@@ -21,7 +21,10 @@ use crate::workload::program::Wish;
 use crate::workload::tasks::{Place, Process};
 
 /// What has to go on once a majority is undisturbed.
-pub(super) const ALL: &[&str] = &["seats", "tally", "append", "cursor"];
+pub(super) const ALL: &[&str] = &["seats", ONLY_ADDS, "append", "cursor"];
+
+/// The program that neither counts nor appends, and so has to go on beside the release before, too.
+pub(crate) const ONLY_ADDS: &str = "tally";
 
 /// The prefix of the keys that remote clients may use.
 pub(crate) const ALLOWED: &str = "app/";
