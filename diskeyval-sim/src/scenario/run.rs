@@ -391,6 +391,13 @@ fn the_members(world: &mut World<'_>, bounds: &Bounds) -> Result<Vec<usize>, Vio
         };
         world.run(world.now + bounds.election * 50, has_preferred_leader)?;
         must(world, "V1", within, otherwise, are_settled)?;
+        // A process whose seat was emptied for the other one takes itself for a member until it applies that entry. Then it halts.
+        let commit = world.leader().and_then(|(leader, _)| world.vitals(leader)).map(|vitals| vitals.commit);
+        let know_their_seats = |world: &World<'_>| {
+            let has_applied = |node: &usize| world.vitals(*node).map(|vitals| vitals.applied) >= commit;
+            are_settled(world) && world.members_in_the_end().iter().flatten().all(has_applied)
+        };
+        must(world, "V1", within, otherwise, know_their_seats)?;
     }
     Ok(world.members_in_the_end().unwrap_or_default())
 }
