@@ -60,7 +60,7 @@ pub struct Bag {
     pub asked: u64,
     /// The number of requests with an unknown outcome.
     pub unknown: u64,
-    /// The number of seeds in which at least four requests were in flight at the same time.
+    /// The number of runs in which at least four requests were in flight at the same time. A seed can have several runs.
     pub concurrent: u64,
     /// A hash of all runs.
     pub digest: u128,

@@ -51,7 +51,7 @@ pub(crate) fn hunt(args: &HuntArgs) -> Result<ExitCode, Failure> {
         bag.simulated.as_secs_f64() / real / quarry.jobs as f64,
     ));
     say(format_args!(
-        "{} requests, {} ended as unknown; at least 4 in flight in {} seeds; digest of all runs {:032x}",
+        "{} requests, {} ended as unknown; at least 4 in flight in {} runs; digest of all runs {:032x}",
         bag.asked, bag.unknown, bag.concurrent, bag.digest
     ));
     let mut passed = true;
