@@ -408,6 +408,9 @@ impl<D: Decode> Dated<D> {
             let why = match why {
                 _ if self.decoder.is_done() => BYTES_FOLLOW_BACKUP.into(),
                 NotASnapshot::Newer(_) => format!("{why}, which only a later version of diskeyval reads"),
+                NotASnapshot::Malformed if self.read_bytes() == 0 => {
+                    "its beginning cannot be understood (unpack a compressed backup first; an export needs `import`)".into()
+                }
                 NotASnapshot::Malformed | NotASnapshot::Changed => why.to_string(),
             };
             BadBackup { at: self.read_bytes(), why }

@@ -57,6 +57,7 @@ fn what_cannot_be_restored_is_refused_with_the_reason() {
     named(&changed, ["from byte 0 on", "its date was changed"]);
     named(b"", ["from byte 0 on", "the rest is missing"]);
     named(b"no backup at all", ["from byte 0 on", "cannot be understood"]);
+    named(b"\x1f\x8b\x08\0\0\0\0\0\0\x03", ["from byte 0 on", "unpack a compressed backup"]);
     let nothing = dir.file("nothing");
     fails(&restore(&nothing, &new), 2, [nothing.as_str(), "check the path"]);
 

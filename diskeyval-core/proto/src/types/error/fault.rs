@@ -71,8 +71,8 @@ impl fmt::Display for Fault {
                 )
             }
             Fault::Superseded => f.write_str(
-                "another process with this node id was admitted while this one was away: stop the other process, or, \
-                 if it is the one you want, leave this one stopped",
+                "another process with this node id was admitted while this one was away: stop the other process, and \
+                 start this one with an empty directory; or, if the other is the one you want, leave this one stopped",
             ),
             Fault::Unreadable { at } => write!(f, "the committed entry {at} cannot be understood"),
             Fault::Corrupted { at } => write!(
