@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use diskeyval_core::{DiskOp, Engine, Input, Instant};
+use diskeyval_core::{DiskOp, Engine, Input};
 use diskeyval_proto::internal::EngineExt;
 
 use super::{Due, Time, World};
@@ -53,11 +53,13 @@ impl World<'_> {
     }
 
     /// Shows a decision of a node to the rules. Patience grows only if the driver keeps deadlines, and not beyond the RPC timeout.
-    pub(super) fn check_patience(&mut self, node: usize, clock: Instant, decision: &str) {
+    pub(super) fn check_patience(&mut self, node: usize, decision: &str) {
         let timeout = self.setting.election_timeout;
         let has_room = timeout * TIMEOUTS_OF_A_FALSE_ALARM <= self.nodes[node].settings.rpc_timeout();
         if self.variants.applies_later && has_room {
-            let has_learned = self.conduct.pressure.check_patience(node, clock, decision, timeout);
+            // The node's time, which stands still while its clock makes up for a jump back.
+            let now = self.nodes[node].clock.reckon(self.now);
+            let has_learned = self.conduct.pressure.check_patience(node, now, decision, timeout);
             self.judge(has_learned);
         }
     }

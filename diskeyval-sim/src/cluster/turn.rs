@@ -124,7 +124,7 @@ impl World<'_> {
             }
             if let Event::Decision { what, .. } = &event {
                 self.see_decision(node, what);
-                self.check_patience(node, clock, what);
+                self.check_patience(node, what);
             }
             self.with_program(|program, hands| program.event(hands, node, &event));
         }
