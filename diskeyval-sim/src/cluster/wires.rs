@@ -4,12 +4,12 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use diskeyval_core::identity::Identity;
-use diskeyval_core::{Address, CloseReason, ConnId, DialError, DialId, Input, NodeId, Origin};
+use diskeyval_core::{Address, CloseReason, ConnId, DialError, DialId, Input, NodeId, Origin, Term};
 use diskeyval_proto::inspect::{Claim, Ear, Word};
 
 use super::{Due, World};
 use crate::env::network::{End, Event, Mark, Network, Party};
-use crate::rules::conduct::{Peer, check_close};
+use crate::rules::conduct::{Peer, check_close, check_replacement};
 use crate::schedule::choice::Choices;
 use crate::trace::notes::What;
 use crate::trace::observe::Time;
@@ -218,8 +218,26 @@ impl World<'_> {
                 Peer::Client(_) => None,
             };
             self.judge(check_close(one, other, replica, why));
+            if let (Peer::Node { node, .. }, Peer::Node { node: member, .. }) = (one, other)
+                && *why == CloseReason::Replaced
+                && self.has_to_keep_link(node, member)
+            {
+                let ends = self.network.connections(node, |peer| peer == Party::Node(member));
+                self.judge(check_replacement(node, member, ends.iter().any(|open| *open != end)));
+            }
         }
         self.with_network(|network, now, _| network.close(now, end));
+    }
+
+    /// Returns whether `member` has a twin, and `node` has no reason to prefer that: it has its first leader, and no fault has hit.
+    fn has_to_keep_link(&self, node: usize, member: usize) -> bool {
+        let has_twin = member == 0 && self.setting.reshape.is_some_and(|reshape| reshape.twin);
+        let seat = (self.names[member].clone(), self.nodes[member].incarnation);
+        let has_seat = self.nodes[node].members.as_ref().is_some_and(|members| members.seats.contains(&seat));
+        let has_first_leader = self
+            .engine(node)
+            .is_some_and(|engine| engine.leader().is_some() && engine.vitals().term == Term(1));
+        has_twin && has_seat && has_first_leader && self.has_faults() && !self.has_had_faults()
     }
 
     /// Breaks the connections between two nodes, at about the same time. Some of the bytes in transit are

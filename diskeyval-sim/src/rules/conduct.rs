@@ -24,7 +24,7 @@ use crate::trace::observe::{Time, Turn, Violation};
 pub(crate) use calls::{check_call, check_lost_lease};
 use calm::Calm;
 pub(crate) use calm::{MAX_PATIENCE, longest_wait};
-pub(crate) use connections::{Peer, check_close};
+pub(crate) use connections::{Peer, check_close, check_replacement};
 pub(crate) use endings::{Ending, Rest, Surroundings};
 use inits::Inits;
 pub(crate) use intruders::{Intruder, Intruders};

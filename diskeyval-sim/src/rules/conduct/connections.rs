@@ -1,4 +1,5 @@
 //! L2: no node and no client is accused of a protocol violation. Only Byzantine peers commit any.
+//! L3: a second process with the id of a member does not get its link while all is well.
 
 use diskeyval_core::{CloseReason, NodeId};
 
@@ -48,4 +49,14 @@ pub(crate) fn check_close(one: Peer, other: Peer, replica: Option<&NodeId>, why:
         return Ok(());
     }
     Err(Violation::new("L2", format!("{} closes a valid connection to {}: {why}", one.name(), other.name())))
+}
+
+/// Checks a node that gives up a connection to a member for another one with the same id, before any fault or second election.
+/// `has_other` says whether it has another connection to the same process.
+pub(crate) fn check_replacement(node: usize, member: usize, has_other: bool) -> Checked {
+    if has_other {
+        return Ok(());
+    }
+    let what = format!("{} gives the link of {} to a second process with its id", name(node), name(member));
+    Err(Violation::new("L3", what))
 }
