@@ -89,6 +89,7 @@ pub(super) fn of_member(setting: &Setting, variants: &Variants, node: usize, hos
     for peer in (0..founders).filter(|peer| node_id(*peer) != own) {
         config = config.peer(node_id(peer).as_str(), &hosts[peer], 1).expect("a good name");
     }
+    config.bootstrap = variants.init().is_none();
     config.join = node >= founders;
     config.leader_priority = variants.priority_of(node);
     complete(config, setting, variants, node)
@@ -101,11 +102,13 @@ pub(super) fn of_replica(
     id: &NodeId,
     host: &str,
     (zone, is_temporary, voters): (Option<usize>, bool, usize),
+    bootstraps: bool,
 ) -> Options {
     let discovery = variants.discovery.expect("only such runs have replicas");
     let name = if discovery.scenario == Scenario::Alone { host } else { NAME };
     let mut config = Config::discover(&address_at(name).to_string()).expect("a name");
     config.node_id = id.clone();
+    config.bootstrap = bootstraps;
     config.founding_grace = discovery.patience() / 10;
     config.rpc_timeout = (config.rpc_timeout / discovery.haste).max(Duration::from_secs(1));
     if let Some(options) = &mut config.discovery {
@@ -119,7 +122,6 @@ pub(super) fn of_replica(
 }
 
 fn complete(mut config: Config, setting: &Setting, variants: &Variants, node: usize) -> Options {
-    config.bootstrap = variants.init().is_none();
     config.election_timeout = setting.election_timeout;
     config.heartbeat = setting.heartbeat;
     config.max_clock_drift = (setting.lease && variants.allows_leases(node)).then_some(DRIFT);

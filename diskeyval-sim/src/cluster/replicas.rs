@@ -55,6 +55,8 @@ struct Replica {
     environment: Environment,
     zone: Option<usize>,
     is_temporary: bool,
+    /// Its processes have the option `bootstrap`.
+    bootstraps: bool,
     /// The platform starts its process again if that ends.
     should_run: bool,
     is_deleted: bool,
@@ -109,6 +111,7 @@ impl World<'_> {
             environment,
             zone,
             is_temporary: self.stops_for_good(),
+            bootstraps: self.variants.init().is_none(),
             should_run: false,
             is_deleted: false,
             resolved: None,
@@ -125,7 +128,14 @@ impl World<'_> {
     fn options_of(&self, replica: usize, id: &NodeId, host: &str) -> options::Options {
         let own =
             (self.zone_of(replica), self.is_temporary(replica) && !self.setting.memory, self.fleet.voters);
-        options::of_replica(&self.setting, &self.variants, id, host, own)
+        options::of_replica(
+            &self.setting,
+            &self.variants,
+            id,
+            host,
+            own,
+            self.fleet.replicas[replica].bootstraps,
+        )
     }
 
     pub(crate) fn set_voters(&mut self, voters: usize) {
@@ -138,6 +148,12 @@ impl World<'_> {
         self.fleet.replicas[replica].is_temporary = is_temporary;
         let node = self.node_of(replica);
         self.nodes[node].settings = self.options_of(replica, &self.id(node), &self.host_of(replica)).0;
+    }
+
+    /// Takes the option `bootstrap` from the next processes of a replica.
+    pub(crate) fn remove_bootstrap(&mut self, replica: usize) {
+        self.fleet.replicas[replica].bootstraps = false;
+        self.configure_replica(replica, self.is_temporary(replica));
     }
 
     /// Makes a replica a new node.

@@ -18,6 +18,7 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
     let events = Events::of(&platform.world.setting, platform.discovery);
     platform.world.say(&[], || format!("{events:?}"));
     let mut all = platform.prepare(events)?;
+    platform.use_default_if_data_can_hide(&all, events);
     let (count, start) = events.successors;
     let mut successors = Vec::new();
     match start {
@@ -78,15 +79,22 @@ pub(super) fn run(platform: &mut Platform<'_, '_>) -> Checked {
 }
 
 impl Platform<'_, '_> {
-    /// Creates and starts replicas, of which the first have lasting directories.
-    fn add_mixed(&mut self, count: usize, lasting: usize) -> Vec<usize> {
+    /// Creates replicas, of which the first have lasting directories, and does not start them.
+    fn create_mixed(&mut self, count: usize, lasting: usize) -> Vec<usize> {
         let replicas: Vec<usize> = (0..count).map(|_| self.create()).collect();
         replicas
             .iter()
             .enumerate()
             .for_each(|(nth, replica)| self.world.configure_replica(*replica, nth >= lasting));
-        self.start_all(&replicas);
         replicas
+    }
+
+    /// Takes the option `bootstrap` from replicas if a fault could cut them off from all data while the name omits it. They could not
+    /// tell that from a first start, so only the default, which waits for `init`, prevents a second cluster.
+    fn use_default_if_data_can_hide(&mut self, replicas: &[usize], events: Events) {
+        if events.hidden == Hidden::Ending && self.world.plans_faults() {
+            replicas.iter().for_each(|replica| self.world.remove_bootstrap(*replica));
+        }
     }
 
     /// Bootstraps the cluster, changes its options, and fills it. Returns the replicas in any order.
@@ -95,7 +103,8 @@ impl Platform<'_, '_> {
         Events { voters: [first, second], lasting, copy, .. }: Events,
     ) -> Checked<Vec<usize>> {
         self.world.set_voters(first);
-        let all = self.add_mixed(self.discovery.replicas, lasting);
+        let all = self.create_mixed(self.discovery.replicas, lasting);
+        self.start_all(&all);
         self.mend(0)?;
         self.former_voters = first;
         self.world.set_voters(second);
@@ -115,7 +124,9 @@ impl Platform<'_, '_> {
     }
 
     fn add_successors(&mut self, events: Events) -> Vec<usize> {
-        let successors = self.add_mixed(events.successors.0, events.lasting_successors);
+        let successors = self.create_mixed(events.successors.0, events.lasting_successors);
+        self.use_default_if_data_can_hide(&successors, events);
+        self.start_all(&successors);
         self.set_listed(&successors, events.hidden != Hidden::Successors);
         for replica in successors.iter().filter(|_| !events.copy.is_zero()) {
             self.world.move_away(self.world.node_of(*replica), Duration::ZERO, RATE);
