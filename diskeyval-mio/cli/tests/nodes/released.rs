@@ -15,7 +15,7 @@ use serde_json::{Map, Value};
 use crate::common::*;
 
 /// The releases in `fixtures/releases`.
-const RELEASES: [&str; 6] = ["0.1.2", "0.1.3", "0.1.4", "0.1.5", "0.1.6", "0.1.7"];
+const RELEASES: [&str; 7] = ["0.1.2", "0.1.3", "0.1.4", "0.1.5", "0.1.6", "0.1.7", "0.2.0"];
 /// The TTL of their keys `*/session`.
 const TTL: Duration = Duration::from_secs(300_000_000);
 
