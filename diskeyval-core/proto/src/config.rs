@@ -203,6 +203,9 @@ pub struct Persistence {
     pub dir: String,
     /// Growth of the log, in bytes, after which the node writes a snapshot; or the size of the last snapshot,
     /// if that is larger. 64 KiB to 1 TiB. Default: 64 MiB.
+    ///
+    /// The node keeps a quarter of this size in memory for replicas that return, up to a quarter of
+    /// `log_bytes`.
     #[serde(default = "default::compact_every")]
     pub compact_every: u64,
 }
