@@ -20,14 +20,7 @@ from launcher import Launcher, until
 ROOT = Path(__file__).resolve().parents[3]
 
 # The steps that concern the code of these programs: words of the changelog, a file, its old code, and the new code.
-STEPS = [
-    (
-        "call `Config::bootstrap`",
-        "diskeyval-sim/examples/tokio_adapter/main.rs",
-        "Config::discover(replicas)?",
-        "Config::discover(replicas)?.bootstrap()",
-    ),
-]
+STEPS: list[tuple[str, str, str, str]] = []
 
 SOURCES = [
     "README.md",
